@@ -21,6 +21,11 @@ def received_bytes(node: Any) -> int:
     return int(node.host.run("cat", "/sys/class/net/eth0/statistics/rx_bytes"))
 
 
+def peak_memory_mib(node: Any) -> float:
+    with open(f"/proc/{node.process.pid}/status") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) / 1024
+
+
 def check_copy(rack: Rack, node: Any, source: str, waggle: Waggle) -> None:
     copy = rack.scratch.dir("copy")
     waggle(node, "get", NAME, "-o", copy)
@@ -80,8 +85,10 @@ def publish_tree(rack: Rack, nodes: list[Any], source: str, waggle: Waggle) -> d
     if describe_tree(directory) != describe_tree(source):
         raise RuntimeError("the mount differs")
     if os.path.exists(f"{source}/pyvenv.cfg"):
-        subprocess.run([f"{directory}/bin/python", "-Bc", f"import pip; assert pip.__file__.startswith('{directory}')"], check=True)
+        subprocess.run([f"{directory}/bin/python", "-Bc", f"import pip; assert pip.__file__.startswith('{directory}')"],
+                       check=True)
     os.unlink(directory)
     tar = tar_seconds(rack, source)
     return {"time": seconds / tar, "copies": 0, "seconds": seconds, "tar_seconds": tar,
+            "publisher_mib": peak_memory_mib(nodes[0]), "receiver_mib": peak_memory_mib(nodes[1]),
             "files": sum(len(names) for _, _, names in os.walk(source))}

@@ -232,6 +232,8 @@ class HttpStream {
       sent += static_cast<std::uint64_t>(count);
     }
     while (total < body.size()) {
+      // The server reads on for a while after it has refused.
+      if (Error ignored; socket_.available(ignored) > 0) return boost::asio::error::broken_pipe;
       const ByteView bytes = body.produce();
       if (bytes.empty()) return BaseError::truncated;
       if (const Error error = send(bytes, count_piece)) return error;

@@ -2,6 +2,7 @@
 #include "config/environment.hpp"
 
 #include "base/endpoint.hpp"
+#include "base/host_list.hpp"
 #include "base/text.hpp"
 #include "config/config_reader.hpp"
 #include "config/yaml_document.hpp"
@@ -68,7 +69,8 @@ bool starts_with_ipv6_address(std::string_view text) {
 YamlNode comma_separated(std::string_view text) {
   YamlNode list{YamlNode::Kind::list, 1, {}, {}};
   while (!text.empty()) {
-    const std::string_view item = mirror::take_until(text, ',');
+    const std::string_view item = split_outside_brackets(text, ",").front();
+    text.remove_prefix(std::min(item.size() + 1, text.size()));
     list.entries.push_back({{}, 1, std::make_shared<YamlNode>(scalar_node(item))});
   }
   return list;

@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"
 
 #include <fmt/format.h>

@@ -40,7 +40,10 @@ class TreeCopy {
         parent = Descriptor(
             ::openat(parent.get(), part.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
       if (parent.is_open() && place(entry, parent.get(), path.filename())) continue;
-      const mirror::ModelError problem = path_error("write", root_ + "/" + entry.path);
+      const bool is_directory = errno == EISDIR;
+      mirror::ModelError problem = path_error("write", root_ + "/" + entry.path);
+      if (is_directory)
+        problem.message += "; this version has a file there, so remove the directory";
       ::unlinkat(parent.get(), staged_.c_str(), 0);
       return problem;
     }
@@ -100,7 +103,7 @@ ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const st
     borrowed = Clock::now();
     return api_object(call_api(options.api, "POST", volume_target(id) + "&kind=copy"));
   };
-  const mirror::ModelError ended{
+  mirror::ModelError ended{
       "waggled was restarted, or the publication was removed; run the command again"};
   const auto volume = borrow();
   if (!volume) return ended;

@@ -109,6 +109,12 @@ ModelResult<Descriptor> LocalTree::open(const TreeEntry& entry) const {
   return file;
 }
 
+bool LocalTree::is_empty(const TreeEntry& entry) const {
+  const auto file = open(entry);
+  char byte = 0;
+  return !file || ::read(file->get(), &byte, 1) <= 0;
+}
+
 ModelResult<ByteView> LocalTree::read() {
   // On a slow file system, many small files must not look like a stall.
   constexpr std::size_t entries_at_once = 64;
@@ -119,6 +125,7 @@ ModelResult<ByteView> LocalTree::read() {
          (filled == 0 || next_ < last)) {
     const TreeEntry& entry = outline_.entries[next_];
     if (offset_ == entry.size) {
+      if (entry.size == 0 && entry.is_file() && !is_empty(entry)) return changed(entry.path);
       ++next_;
       offset_ = 0;
       continue;

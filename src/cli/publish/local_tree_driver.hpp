@@ -32,6 +32,8 @@ class LocalTree {
   }
   [[nodiscard]] mirror::ModelResult<void> add(const std::string& relative);
   [[nodiscard]] mirror::ModelResult<void> add_children(const std::string& prefix);
+  /// Files of /proc have content although their size is 0.
+  [[nodiscard]] bool is_empty(const mirror::TreeEntry& entry) const;
   [[nodiscard]] mirror::ModelError changed(const std::string& relative) const;
 
   std::string root_;

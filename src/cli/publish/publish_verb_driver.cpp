@@ -16,6 +16,9 @@
 namespace waggle::cli {
 namespace {
 
+constexpr const char* no_receiver_problem =
+    "no live node matches the selector; see `waggle members`";
+
 /// @return the publication; nullopt after the user was told why there is none
 std::optional<nlohmann::ordered_json> upload_tree(const Options& options, const std::string& target,
                                                   LocalTree& tree) {
@@ -47,12 +50,18 @@ mirror::ModelResult<LocalTree> scan_with_progress(const Options& options, const 
   return LocalTree::scan(path);
 }
 
+bool selects_a_node(const Options& options, const nlohmann::ordered_json& started) {
+  const auto command = fetch(options, "/api/v1/commands/" + started.value("id", ""));
+  if (command && command->at("nodes").empty()) print_error(no_receiver_problem);
+  return command && !command->at("nodes").empty();
+}
+
 int await_receivers(const Options& options, const nlohmann::ordered_json& started,
                     nlohmann::ordered_json& publication) {
   const auto reply = await_nodes(options, started);
   if (!reply) return exit_failed;
   const auto& nodes = publication["nodes"] = reply->at("nodes");
-  if (nodes.empty()) print_error("no live node matches the selector; see `waggle members`");
+  if (nodes.empty()) print_error(no_receiver_problem);
   if (!options.json && !nodes.empty()) fmt::print("{}", format_outcome(nodes));
   return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
 }
@@ -82,7 +91,7 @@ int run_publish(const Options& options, const PublishOptions& publish) {
     const std::string draft =
         fmt::format("&draft={:08x}{:08x}", randombytes_random(), randombytes_random());
     started = post(options, command_target("warm", name->name, publish.command) + draft);
-    if (!started) return failed();
+    if (!started || !selects_a_node(options, *started)) return failed();
     target += draft;
   }
   auto publication = upload_tree(options, target, *tree);

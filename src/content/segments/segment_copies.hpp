@@ -5,10 +5,7 @@
 #include "content/blob_writer.hpp"
 #include "content/versions/subject.hpp"
 
-#include <boost/asio/awaitable.hpp>
-
 #include <memory>
-#include <vector>
 
 namespace waggle::content {
 
@@ -29,8 +26,6 @@ class SegmentCopies {
 
   /// The blob is a segment of some version of the object.
   virtual void link(SubjectId object, const Digest& blob) = 0;
-  /// The cached blob consists of these, whose separate copies are deleted.
-  virtual boost::asio::awaitable<void> join(Digest whole, std::vector<Piece> pieces) = 0;
   /// For a read that should be able to finish if the object is deleted.
   [[nodiscard]] virtual Lease lease_object(SubjectId object) = 0;
   /// That read opens a segment, which is then linked and read, unless the object was deleted.

@@ -484,6 +484,9 @@ CommandSubject explained_subject(const std::string& typed) {
   if (what.empty()) return std::string("the parameter 'what' is missing");
   if (what.starts_with("sha256:") && !Digest::parse(what))
     return std::string("a digest is sha256: and 64 lower-case hex digits");
+  if (mirror::PublicationName::is_meant(what))
+    return std::string(
+        "a publication has no origin to explain; `waggle who-has` names its holders");
   if (mirror::ObjectReference::has_scheme(what)) {
     if (const auto model = mirror::ModelReference::parse(what)) return *model;
   }

@@ -76,6 +76,7 @@ void CacheJobs::recover() {
 }
 
 void CacheJobs::start(Duration scrub_period) {
+  mounts_.mark_missing();
   RecoveryWork work = std::exchange(recovery_, {});
   // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});

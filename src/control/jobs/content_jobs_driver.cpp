@@ -185,6 +185,7 @@ JobStart ContentJobs::publish(const ops::NodeCommand& command, Upload upload) {
     return {nullptr, refusal.empty() ? too_many_jobs : refusal};
   }
   options->job = *id;
+  options->makes_version = true;
   const auto progress = table_.all().at(*id).progress;
   const auto job = make_publish(publication_deps(), {*name, command, std::move(*options)},
                                 std::move(upload), progress);

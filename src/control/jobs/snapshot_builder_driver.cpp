@@ -82,7 +82,8 @@ void SnapshotBuilder::check_user_quota(std::uint64_t more_bytes) {
       usage.add_pinned(*snapshot);
   }
   for (const Made& made : made_) usage.add(*made.snapshot);
-  usage.add_volumes(deps_.mounts.table());
+  usage.add_volumes(deps_.mounts.table(),
+                    options_.mount && options_.mount->replaces ? options_.mount->directory : "");
   usage.add_jobs(deps_.table, options_.job);
   const std::string problem = usage.problem(more_bytes, options_.user_bytes_max);
   if (!problem.empty()) progress_->fail({}, problem);
@@ -146,7 +147,7 @@ void SnapshotBuilder::add(SnapshotPtr snapshot, cache::PinTable::Filter replaced
 }
 
 void SnapshotBuilder::check_order() {
-  if (is_over()) return;
+  if (is_over() || options_.makes_version) return;
   std::string versions;
   for (const Made& made : made_) {
     const Snapshot& snapshot = *made.snapshot;

@@ -31,6 +31,7 @@ struct WarmOptions {
   /// An operator has given the command to this node alone, so no recent answer of the origin will
   /// do.
   bool asks_afresh = false;
+  bool makes_version = false;           ///< so its pin is the newest, whenever it began
   std::optional<std::uint32_t> user{};  ///< nullopt: an operator, who has no quota
   std::uint64_t user_bytes_max = 0;
 

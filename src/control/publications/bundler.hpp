@@ -12,7 +12,7 @@ namespace waggle::node {
 
 class Bundler {
  public:
-  static constexpr std::uint64_t small_bytes_max = 256 * limits::KiB;
+  static constexpr std::uint64_t small_bytes_max = mirror::TreeManifest::small_bytes_max;
   static constexpr std::size_t full_bytes = 4 * limits::MiB;
 
   /// @param manifest  must outlive the object, and keep its entries

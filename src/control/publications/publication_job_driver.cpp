@@ -101,7 +101,7 @@ asio::awaitable<std::string> PublicationBlobs::fetch(content::Piece blob) {
     progress_.take_back(blob.size);
     co_return deps_.job.why_not_kept(blob.size);
   }
-  co_return "no live node has all of this version; start the node that published it, or publish it again";
+  co_return "no live node has all of this version; start or resume the node that published it, or publish it again";
 }
 
 asio::awaitable<cache::BlobHandle> PublicationBlobs::open(Digest digest, std::uint64_t size) {

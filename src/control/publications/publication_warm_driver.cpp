@@ -3,6 +3,7 @@
 #include "control/publications/delta_files_driver.hpp"
 #include "control/publications/draft.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "mirror/content_name.hpp"
 
 #include <deque>
 #include <set>
@@ -50,8 +51,9 @@ class PublicationWarm final : public CacheJob,
     } else {
       co_await follow_draft();
     }
-    if (!is_over()) co_await blobs_.set_publication(publication_);
     if (!is_over()) co_await read_manifest();
+    if (!is_over() && request_.command.draft.empty() && !is_all_available() && fall_back())
+      co_await read_manifest();
     if (!is_over()) co_await fetch_all();
     if (is_over()) blobs_.interrupt();
     while (worker_count_ > 0) co_await sleep_for(publication_poll_period);
@@ -66,28 +68,51 @@ class PublicationWarm final : public CacheJob,
       return blobs_.fail("no node has it; `waggle ls --names --all` lists the publications");
     }
     publication_ = *found;
-    if (request_.name.version.empty() && !deps_.job.store.is_available(found->manifest.digest))
-      fall_back();
-    const ops::NodeCommand& command = request_.command;
-    if (command.as_caller ? !publication_.is_public : !publication_.is_readable_by(command.caller))
-      blobs_.fail(publication_.refusal() + ", and is not public");
+    if (!may_read(publication_)) return blobs_.fail(publication_.refusal() + ", and is not public");
+    if (!deps_.job.store.is_available(found->manifest.digest)) fall_back();
+    const auto is_of_other_owner = [this](const Snapshot& snapshot) {
+      return snapshot.pin.name == request_.name.name &&
+             Publication::of(snapshot).value_or(publication_).owner != publication_.owner;
+    };
+    if (deps_.job.snapshots.newest(is_of_other_owner))
+      progress_->warn("its owner has changed; " + publication_.refusal());
   }
 
-  /// Takes the newest version that this node has whole.
-  void fall_back() {
-    std::uint64_t best = 0;
-    std::string version;
+  [[nodiscard]] bool may_read(const Publication& publication) const {
+    const ops::NodeCommand& command = request_.command;
+    return command.as_caller ? publication.is_public : publication.is_readable_by(command.caller);
+  }
+
+  [[nodiscard]] bool is_all_available() const {
+    return std::ranges::all_of(manifest_->blobs, [this](const mirror::TreeBlob& blob) {
+      return deps_.job.store.is_available(blob.whole.digest);
+    });
+  }
+
+  /// Takes the newest matching version that this node has whole. @return whether there is one
+  bool fall_back() {
+    const Publication wanted = publication_;
+    mirror::PublicationName taken{request_.name.name};
     for (const auto& [id, snapshot] : deps_.job.snapshots.all()) {
-      const auto other =
-          snapshot->pin.name == request_.name.name ? Publication::of(*snapshot) : std::nullopt;
-      if (!other || other->owner != publication_.owner || other->sequence <= best ||
+      const auto other = mirror::is_named_by(request_.name, snapshot->pin.name, snapshot->version)
+                             ? Publication::of(*snapshot)
+                             : std::nullopt;
+      if (!other || other->owner != wanted.owner || !may_read(*other) ||
+          !snapshot->selection.empty() ||
+          (!taken.version.empty() && other->sequence <= publication_.sequence) ||
           !deps_.job.snapshots.state_of(*snapshot).is_complete)
         continue;
       publication_ = *other;
-      best = other->sequence;
-      version = snapshot->version;
+      taken.version = snapshot->version;
     }
-    if (best > 0) progress_->warn("no live node has the newest version, so this is " + version);
+    if (taken.version.empty()) return false;
+    // The same version may have been published again, with other times or rights.
+    if (Publication::find(deps_.job.lookups, taken) == wanted) {
+      publication_.is_public = publication_.is_public && wanted.is_public;
+    } else {
+      progress_->warn("no live node has the newest version, so this is " + taken.version);
+    }
+    return true;
   }
 
   /// Its blobs count as private until the end.
@@ -109,6 +134,7 @@ class PublicationWarm final : public CacheJob,
   }
 
   asio::awaitable<void> read_manifest() {
+    co_await blobs_.set_publication(publication_);
     const std::string problem = co_await blobs_.fetch(publication_.manifest);
     if (!problem.empty()) co_return blobs_.fail(problem);
     progress_->take_back(publication_.manifest.size);

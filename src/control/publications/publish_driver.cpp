@@ -211,8 +211,19 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
       if (!is_over()) co_await intake.add(block);
       progress_->add_fetched(steady_now(), block->size());
     }
-    const mirror::TreeBlob blob = co_await intake.finish();
+    mirror::TreeBlob blob = co_await intake.finish();
+    if (base != nullptr && blob.whole.digest == base->digest)
+      keep_delta(previous_->blobs[base->blob], blob);
     if (!is_over()) bundler_.add_large(*entry, blob);
+  }
+
+  /// An unchanged file keeps its delta, for the nodes that have missed the previous version.
+  void keep_delta(const mirror::TreeBlob& earlier, mirror::TreeBlob& blob) {
+    if (earlier.whole != blob.whole || earlier.delta.size == 0 ||
+        !blobs_.is_here(earlier.delta.digest) || !blobs_.is_here(earlier.base))
+      return;
+    blobs_.adopt(earlier.delta.digest);
+    blob = earlier;
   }
 
   /// Reads a run of small files at once. @return the index after it
@@ -240,6 +251,7 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
   }
 
   asio::awaitable<SnapshotPtr> make_snapshot() {
+    manifest_->name = request_.name.name;
     const auto encoded = std::make_shared<std::pair<std::string, Digest>>();
     const std::function<bool()> encode = [encoded, manifest = manifest_] {
       *encoded = {manifest->encode(), manifest->version()};

@@ -185,7 +185,16 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
   for (const SnapshotPtr& snapshot : found) {
     for (const SnapshotEntry& file : snapshot->files) {
       if (marks.contains(mark_of(id, file.digest))) table_.set_lost(id, file.digest, true);
-      if (file.size > 0 && !core_.inventory().size_here(file.digest)) mark_lost(id, file.digest);
+    }
+  }
+}
+
+void Mounts::mark_missing() {
+  for (const auto& [id, volume] : all()) {
+    for (const SnapshotPtr& snapshot : volume.snapshots) {
+      for (const SnapshotEntry& file : snapshot->files) {
+        if (file.size > 0 && !core_.inventory().size_here(file.digest)) mark_lost(id, file.digest);
+      }
     }
   }
 }
@@ -349,10 +358,18 @@ asio::awaitable<std::string> Mounts::save(std::string id) {
 }
 
 asio::awaitable<void> Mounts::release(std::string id) {
-  if (!table_.release(core_.now(), id)) co_return;
-  const std::function<bool()> job = [record = record_of(id), folder = folder_of(id)] {
+  if (!all().contains(id)) co_return;
+  const std::vector<SnapshotPtr> snapshots = all().at(id).snapshots;
+  table_.release(core_.now(), id);
+  const std::function<bool()> job = [snapshots, store = store_, record = record_of(id),
+                                     folder = folder_of(id)] {
     ::unlink(record.c_str());
     VolumeTree::remove(folder);
+    // The files' times give the order of eviction after a restart.
+    for (const SnapshotPtr& snapshot : snapshots) {
+      for (const Digest& blob : snapshot->blobs())
+        static_cast<void>(cache::posix_file_ops().touch(store.blob(blob)));
+    }
     return true;
   };
   co_await run_blocking(ordered(), job);

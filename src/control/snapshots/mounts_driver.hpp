@@ -54,6 +54,8 @@ class Mounts {
 
   /// Blocks. @pre the catalog is restored, and nothing has been evicted yet
   void load(Snapshots& snapshots);
+  /// Marks the files whose blobs have gone while waggled was down. @pre the slices are restored too
+  void mark_missing();
   /// Returns the existing volume if it has the same directory, files and layout, after it has
   /// undone any changes to its tree.
   [[nodiscard]] boost::asio::awaitable<Created> create(std::vector<SnapshotPtr> snapshots,

@@ -73,9 +73,10 @@ void UserUsage::add_pinned(const Snapshot& snapshot) {
   if (publication && publication->owner == uid_) add(snapshot);
 }
 
-void UserUsage::add_volumes(const VolumeTable& volumes) {
+void UserUsage::add_volumes(const VolumeTable& volumes, const std::string& replaced) {
   for (const auto& [id, volume] : volumes.all()) {
-    if (volume.record.user != uid_) continue;
+    if (volume.record.user != uid_ || (volume.is_shown && volume.record.directory == replaced))
+      continue;
     ++volume_count_;
     for (const SnapshotPtr& snapshot : volume.snapshots) {
       add(*snapshot);

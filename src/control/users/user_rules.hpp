@@ -30,7 +30,8 @@ class UserUsage {
   void add(const Snapshot& snapshot);
   /// Only if it is the user's publication.
   void add_pinned(const Snapshot& snapshot);
-  void add_volumes(const VolumeTable& volumes);
+  /// @param replaced  a directory whose present mount is about to end, or empty
+  void add_volumes(const VolumeTable& volumes, const std::string& replaced);
   /// What the user's other jobs have reserved.
   void add_jobs(const JobTable& jobs, JobId own);
   /// Empty if `more_bytes` fit.

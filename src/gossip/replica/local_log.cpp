@@ -69,7 +69,11 @@ bool LocalLog::hold_names(TimePoint now, ReplicaSet& replicas, std::vector<std::
   bool has_appended = false;
   for (const std::uint64_t key : held_names_) {
     const SignedName* const held = replicas.names().find(key);
-    if (held != nullptr && replicas.names().is_near_eviction(key))
+    if (held == nullptr) continue;
+    // A node that joins cannot verify a name whose author has gone.
+    const auto author = replicas.origins().find(held->author);
+    if (author == replicas.origins().end() || !author->second.live ||
+        replicas.names().is_near_eviction(key))
       has_appended = renew_name(now, replicas, *held) || has_appended;
   }
   return has_appended;

@@ -2,6 +2,7 @@
 #include "mirror/publications/tree_manifest.hpp"
 
 #include "base/crypto/sha256.hpp"
+#include "base/ids.hpp"
 #include "base/msg.hpp"
 
 #include <algorithm>
@@ -89,7 +90,7 @@ TreeManifest TreeManifest::select(const ModelFilter& filter) const {
 
 std::string TreeManifest::encode() const {
   MsgWriter out;
-  out.array(3).uint(tree_manifest_version).array(8 * entries.size());
+  out.array(4).uint(tree_manifest_version).bin(as_bytes(name)).array(8 * entries.size());
   for (const TreeEntry& entry : entries) {
     out.bin(as_bytes(entry.path))
         .uint(to_value(entry.kind))
@@ -110,6 +111,7 @@ std::optional<TreeManifest> TreeManifest::decode_outline(std::string_view bytes)
   MsgReader in = MsgReader::parse(as_bytes(bytes), bounds);
   if (in.uint() != tree_manifest_version) return std::nullopt;
   TreeManifest manifest;
+  manifest.name = as_text(in.bin());
   MsgReader list = in.array();
   while (list.ok() && list.remaining() > 0) {
     TreeEntry entry{std::string(as_text(list.bin())),

@@ -44,9 +44,13 @@ struct TreeManifest {
   static constexpr std::size_t entries_max = 500'000;
   static constexpr std::size_t bytes_max = 128 * limits::MiB;
   static constexpr std::size_t path_bytes_max = 3072;
+  /// Files up to this size lie in bundles.
+  static constexpr std::uint64_t small_bytes_max = 256 * limits::KiB;
 
   std::vector<TreeEntry> entries;  ///< sorted by path
   std::vector<TreeBlob> blobs{};   ///< none in the outline that precedes an upload
+  /// Equal trees of two names have two manifests, so that the holders of one are those of its name.
+  std::string name{};
   bool operator==(const TreeManifest&) const = default;
 
   /// Of paths, kinds, targets and bytes; not of times, nor of how the bytes are stored.
@@ -55,7 +59,7 @@ struct TreeManifest {
   [[nodiscard]] std::size_t file_count() const;
   /// True if a mount cannot link the file to its blob, which has another mode or further bytes.
   [[nodiscard]] bool is_copied(const TreeEntry& entry) const {
-    return entry.size == 0 || entry.kind == TreeEntry::Kind::executable ||
+    return entry.size <= small_bytes_max || entry.kind == TreeEntry::Kind::executable ||
            blobs.at(entry.blob).whole.digest != entry.digest;
   }
   /// Null if there is none.

@@ -13,6 +13,9 @@ namespace waggle::node {
 
 namespace asio = boost::asio;
 
+/// Such a name stands for a pin, and not for whoever happens to hold its blob.
+constexpr std::string_view pin_name_prefix = "pinned-";
+
 ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& core,
                                StateWriter& writer, const Settings& settings)
     : core_(core),
@@ -68,7 +71,7 @@ void ClusterLookups::hold(Names names, Pins pins, const std::set<std::string>& f
   for (const auto& [name, value] : std::exchange(held_, std::move(names))) {
     // Another holder of the blob still stands for the name.
     if (!held_.contains(name) && last(name) == value &&
-        core_.distributor().holders_of(value.digest).empty())
+        (name.starts_with(pin_name_prefix) || core_.distributor().holders_of(value.digest).empty()))
       keep(name, {}, Reach::cluster);
   }
   for (const auto& [name, value] : std::exchange(pins_, std::move(pins))) {
@@ -141,6 +144,9 @@ std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) co
                   known->second.observed_ms > core_.distributor().gossip().name_clock_ms(key))))
     value = known->second.value;
   const auto held = held_.find(name);
+  if (held != held_.end() && value && name.starts_with(pin_name_prefix) &&
+      !core_.distributor().is_available(value->digest))
+    return held->second;
   return held == held_.end() || (value && outranks(name, *value, held->second)) ? value
                                                                                 : held->second;
 }

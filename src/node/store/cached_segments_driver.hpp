@@ -39,12 +39,13 @@ class CachedSegments final : public content::SegmentCopies {
 
   /// Loads the journal. Call it once, when the inventory has the blobs on disk and their kinds.
   void recover(const boost::asio::any_io_executor& executor);
+  /// The cached blob consists of these, whose separate copies are deleted.
+  boost::asio::awaitable<void> join(Digest whole, std::vector<content::Piece> pieces);
 
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_upload_writer() override;
   [[nodiscard]] Lease lease_upload(const Digest& blob) override;
   void release(const Digest& blob, Lease lease) override;
   void link(content::SubjectId object, const Digest& blob) override;
-  boost::asio::awaitable<void> join(Digest whole, std::vector<content::Piece> pieces) override;
   [[nodiscard]] Lease lease_object(content::SubjectId object) override;
   void open_segment(content::SubjectId object, const Lease& read, const Digest& blob) override;
   void free_object(content::SubjectId object) override;

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "content/segments/object_source_driver.hpp"
-#include "content/segments/segment_copies.hpp"
 #include "control/jobs/snapshot_builder_driver.hpp"
+#include "node/store/cached_segments_driver.hpp"
 
 #include <map>
 #include <optional>
@@ -18,7 +18,7 @@ class ObjectFiles {
   using Pieces = std::vector<content::Piece>;
 
   /// All must outlive the object.
-  ObjectFiles(const JobDeps& deps, SnapshotBuilder& builder, content::SegmentCopies& copies)
+  ObjectFiles(const JobDeps& deps, SnapshotBuilder& builder, CachedSegments& copies)
       : deps_(deps), builder_(builder), copies_(copies) {}
 
   /// Learns the files of the snapshots whose names begin with this.
@@ -36,7 +36,7 @@ class ObjectFiles {
  private:
   const JobDeps& deps_;
   SnapshotBuilder& builder_;
-  content::SegmentCopies& copies_;
+  CachedSegments& copies_;
   std::map<std::string, content::Piece> earlier_;
 };
 

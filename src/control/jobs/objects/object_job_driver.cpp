@@ -160,6 +160,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       });
     };
     const SnapshotPtr pinned = newest(true);
+    if (pinned && pinned->files.empty() && !pinned_) {
+      required_version_ = pinned->version;
+      co_return co_await begin();
+    }
     const SnapshotPtr stored = pinned ? pinned : newest(false);
     if (!stored || stored->files.empty() || !deps_.snapshots.state_of(*stored).is_complete) {
       progress_->fail({}, std::string(unpinned_problem));
@@ -189,6 +193,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (!warning.empty() && !request_.reader) progress_->warn(warning);
       if (!objects_.empty() && !objects_.front().etag.empty() && makes_files())
         snapshot_.version = version_of(objects_);
+      if (!required_version_.empty() && snapshot_.version != required_version_)
+        progress_->fail(
+            {}, "the local bucket has changed since the pin; pin it again, or leave out --offline");
     }
     co_await begin_fetching();
   }
@@ -320,7 +327,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const mirror::ObjectReference& reference = request_.objects;
     const mirror::s3::ObjectName name{reference.bucket, object->key};
     const std::optional<mirror::RangeSpec> from_start = mirror::RangeSpec();
-    if (request_.options.is_offline) co_return open_pinned(*object, *reading);
+    if (request_.options.is_offline && pinned_) co_return open_pinned(*object, *reading);
     auto opening = reference.is_url()
                        ? reads_.open_url(reference.url)
                        : reads_.open(name, from_start,
@@ -381,7 +388,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (whole && !is_over()) {
       builder_.hold(whole->written().digest);
       whole_files_.attribute(whole->written().digest, reading->object.version.source.get());
-      const bool is_here = deps_.storage_of(whole->written().digest) != BlobStorage::absent;
+      const bool is_here = deps_.storage_of(whole->written().digest) != BlobStorage::absent &&
+                           !deps_.core.inventory().slices().find(whole->written().digest);
       reading->whole = co_await whole->commit(is_here);
       if (!reading->whole && !is_over()) co_return deps_.why_not_kept(reading->file.size);
     }
@@ -585,6 +593,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   std::shared_ptr<WarmPacks> packs_;  ///< null before the listing, and when the job is over
   ObjectFiles whole_files_;
   ReadPlan plan_;
+  std::string required_version_;  ///< for --offline in a local bucket, which has no origin to avoid
   std::unique_ptr<PinnedObjects> pinned_;                   ///< null in a local bucket
   std::vector<std::weak_ptr<content::BlobReader>> bodies_;  ///< that are being read
   std::unique_ptr<SnapshotWriter> writer_;                  ///< with a target directory

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "content/blob_writer.hpp"
-#include "content/segments/segment_copies.hpp"
 #include "control/jobs/job_driver.hpp"
 #include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/object_reference.hpp"
+#include "node/store/cached_segments_driver.hpp"
 #include "objects/s3/signer.hpp"
 
 #include <memory>
@@ -21,7 +21,7 @@ struct ObjectJobDeps {
   JobDeps job;
   mirror::s3::ObjectReads& reads;
   content::BlobWriters& writers;
-  content::SegmentCopies& copies;
+  CachedSegments& copies;
 };
 
 struct ObjectWarmRequest {

@@ -40,7 +40,10 @@ boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot,
 }
 
 boost::asio::awaitable<std::string> PinnedObjects::load() {
-  const auto named = deps_.lookups.last(mirror::StoredListings::last_pin_name(name()));
+  auto named = deps_.lookups.last(mirror::StoredListings::last_pin_name(name()));
+  for (const content::NamedBlob& other : deps_.lookups.pinned(name())) {
+    if (!named || (named->size > 0 && !deps_.store.is_available(named->digest))) named = other;
+  }
   if (!named || named->size == 0 || named->size > bytes_max) co_return "";
   const mirror::BlobOwner owner{content::Protocol::object, pin_.name, supply_};
   const auto blob = co_await mirror::read_small_blob(&deps_.store, owner, *named, false);

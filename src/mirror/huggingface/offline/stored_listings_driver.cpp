@@ -72,7 +72,7 @@ std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
   const std::string scope = caller.scope();
   const auto find_for = [&](const std::string& owner) {
     const auto pin = caller.is_offline ? named(last_pin_name(name_of(route, owner))) : std::nullopt;
-    if (pin) return std::vector<ListingBlob>{{*pin, true}};
+    if (pin && store_.is_available(pin->digest)) return std::vector<ListingBlob>{{*pin, true}};
     auto found = find_in(route, owner, caller.folder);
     return found.empty() && !caller.folder.empty() ? find_in(route, owner) : found;
   };

@@ -10,6 +10,7 @@ import time
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import IS_SOAK
 from harness.image import MIB
+from harness.mock_registry import MockRegistry
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import change_values, describe_tree, write_tree
 from harness.process import wait_for
@@ -36,14 +37,16 @@ def _(context):
     _, _, (first, second) = start_with_model(context, 2)
     files = {"bin/run": b"#!/bin/sh\n", "bin/large": os.urandom(MIB), "a b/line\nbreak\\": b"odd", "empty": b"",
              os.fsdecode(b"latin\xe9"): b"odd", "weights": os.urandom(3 * MIB + 1), "a b.txt": b"sorts between"}
-    source, outside, copy = write_tree(context.scratch.dir("source"), files), context.scratch.dir("outside"), context.scratch.dir("copy")
+    source = write_tree(context.scratch.dir("source"), files)
+    outside, copy = context.scratch.dir("outside"), context.scratch.dir("copy")
     for name in ("bin/run", "bin/large"):
         os.chmod(f"{source}/{name}", 0o755)
     os.makedirs(f"{source}/void/void")
     os.symlink(outside, f"{source}/out")
     os.symlink("../nowhere", f"{source}/bin/dangling")
     published = run_json(first, "publish", source, NAME)
-    expect_equal((published["name"], published["bytes"], published["files"]), (NAME, sum(map(len, files.values())), 7), "the JSON")
+    expect_equal((published["name"], published["bytes"], published["files"]), (NAME, sum(map(len, files.values())), 7),
+                 "the JSON")
     expect_equal(mounted(context, second), describe_tree(source), "the mount")
     expect_equal(run_json(second, "get", NAME, "-o", copy)["version"], published["version"], "the version")
     expect_equal(run_json(second, "publish", copy, "waggle://copy")["version"], published["version"], "the copy's version")
@@ -62,13 +65,15 @@ def _(context):
 def _(context):
     _, _, nodes = start_with_model(context, 4)
     weights = os.urandom(8 * MIB)
-    source = write_tree(context.scratch.dir("source"), {"weights": weights, "same": os.urandom(2 * MIB), "late": bytes(3 * MIB + 1),
+    source = write_tree(context.scratch.dir("source"),
+                        {"weights": weights, "same": os.urandom(2 * MIB), "late": bytes(3 * MIB + 1),
                                                         **{f"small/{number}": os.urandom(50_000) for number in range(40)}})
     run(nodes[0], "publish", source, NAME, "--nodes", "n[2-3]")
     digest, before = hashlib.sha256(weights).hexdigest(), peer_bytes(nodes[1])
     with open(f"{nodes[2].config['node']['data_dir']}/blobs/sha256/{digest[:2]}/{digest}", "r+b") as file:
         file.write(b"damaged")
     change_values(f"{source}/weights", 0.02)
+    run(nodes[0], "publish", source, NAME)
     run(nodes[0], "publish", write_tree(source, {"small/7": b"new", "late": bytes(3 * MIB) + b"!"}), NAME, "--all")
     expect(0 < peer_bytes(nodes[1]) - before < len(weights) / 20, f"n2 received {peer_bytes(nodes[1]) - before} bytes")
     nodes[0].stop()
@@ -79,10 +84,12 @@ def _(context):
 @case("two versions stay pinned, the newest outlasts restarts, and rm gives the name back to the previous one")
 def _(context):
     _, _, (first, second) = start_with_model(context, 2)
-    sources = [write_tree(context.scratch.dir(str(number)), {"a": os.urandom(MIB)}) for number in range(3)]
+    sources = [write_tree(context.scratch.dir(str(number)), {"a": os.urandom(MIB), "b": b"b"}) for number in range(3)]
     versions = [run_json(first, "publish", source, NAME)["version"] for source in sources]
-    expect_equal({row["version"] for row in run_json(first, "ls", "--names")["content"] if row["pinned"]}, set(versions[1:]), "the pins")
+    expect_equal({row["version"] for row in run_json(first, "ls", "--names")["content"] if row["pinned"]}, set(versions[1:]),
+                 "the pins")
     expect_equal(mounted(context, second, f"{NAME}@{versions[0][7:19]}"), describe_tree(sources[0]), "the first version")
+    run(second, "warm", NAME, "--include", "b")
     first.stop()
     wait_for(lambda: second.alive_members() == 1, 30, "the publisher has left")
     expect("newest version" in run(second, "warm", NAME).stderr, "an older version came without a warning")
@@ -90,10 +97,44 @@ def _(context):
     wait_for(lambda: mounted(context, second) == describe_tree(sources[2]), 20, "the newest version")
     run(second, "umount", f"{context.scratch.path}/n2-mount")
     run(first, "rm", f"{NAME}@{versions[2]}", "--all")
-    wait_for(lambda: run_json(first, "get", NAME, "-o", context.scratch.dir("copy"))["version"] == versions[1], 20, "the previous one")
+    wait_for(lambda: run_json(first, "get", NAME, "-o", context.scratch.dir("copy"))["version"] == versions[1], 20,
+             "the previous one")
     run(first, "rm", NAME, "--all")
     run(second, "warm", NAME, status=1)
     wait_for(lambda: not any(cached(node) or volumes(node) for node in (first, second)), 20, "nothing is left")
+
+
+@case("a node that joins after the publisher has left finds the name, and rm frees a name whose tree has another")
+def _(context):
+    cluster = context.idle_cluster(MockRegistry(context.scratch), 3)
+    (first, second, late), source = cluster.nodes, write_tree(context.scratch.dir("source"), {"a": os.urandom(MIB)})
+    first.start()
+    second.start()
+    wait_for(lambda: all(node.ready() and node.alive_members() == 2 for node in (first, second)), 30, "two have met")
+    for name in (NAME, "waggle://twin"):
+        run(second, "publish", source, name, "--all")
+    run(second, "rm", "waggle://twin", "--all")
+    wait_for(lambda: first.waggle("warm", "waggle://twin").returncode == 1, 5, "the twin has gone")
+    second.stop()
+    wait_for(lambda: first.alive_members() == 1, 30, "the publisher has left")
+    late.change_config({"cluster": {"join": []}})
+    network, _, number = first.address.rpartition(".")
+    late.start({"WAGGLE_CLUSTER_JOIN": f"{network}.[{number},200-201]"}).wait_ready(30)
+    wait_for(lambda: late.waggle("warm", NAME).returncode == 0, 30, "the new node finds it", 0.5)
+
+
+@case("publications of one name at the same time all succeed, and one that is repeated stays readable without its node")
+def _(context):
+    _, _, (first, second) = start_with_model(context, 2)
+    sources = [write_tree(context.scratch.dir(str(size)), {"a": os.urandom(size)}) for size in (16 * MIB, 9, 0, 5)]
+    for command in [start(context, first, "publish", source, NAME) for source in sources]:
+        finish(command)
+    version = run_json(first, "publish", sources[1], NAME, "--all")["version"]
+    os.utime(f"{sources[1]}/a", (1, 1))
+    run(first, "publish", sources[1], NAME)
+    first.stop()
+    wait_for(lambda: second.alive_members() == 1, 30, "the publisher has left")
+    expect_equal([run(second, "warm", name).stderr for name in (NAME, f"{NAME}@{version}")], ["", ""], "the warnings")
 
 
 @case("a pipe, a file that changes and a full cache give clear errors, and the previous version stays")

@@ -42,15 +42,18 @@ class Site:
     def __init__(self, scratch):
         lan, self.home = Lan(scratch), scratch.dir("slurm")
         wire, addresses = lan.switch("wire"), {f"gpu{n:02}": f"10.9.0.{n}" for n in range(1, NODES + 1)}
-        self.nodes = [lan.node(lan.host(name, (wire, [f"{address}/24"])), ["10.9.0.[1-2]"]) for name, address in addresses.items()]
+        self.nodes = [lan.node(lan.host(name, (wire, [f"{address}/24"])), ["10.9.0.[1-2]"]) for name,
+                      address in addresses.items()]
         open_to_users(scratch, self.nodes)
         shutil.copy(program("waggled"), scratch.dir("bin"))
         self.output = scratch.dir("output")
         shutil.chown(self.output, USER)
-        self.variables = {"SLURM_CONF": f"{self.home}/slurm.conf", "PATH": f"{scratch.dir('bin')}:/usr/bin:/usr/sbin", "TMPDIR": "/var/tmp"}
+        self.variables = {"SLURM_CONF": f"{self.home}/slurm.conf", "PATH": f"{scratch.dir('bin')}:/usr/bin:/usr/sbin",
+                          "TMPDIR": "/var/tmp"}
         write_tree(self.home, {"slurm.conf": CONFIG.format(home=self.home, count=NODES).encode(), "munge.key": os.urandom(64),
                                "cgroup.conf": b"CgroupPlugin=cgroup/v1\n",  # unused, but slurmd would probe for one
-                               "hosts": b"127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in addresses.items()).encode()})
+                               "hosts": b"127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name,
+                                                                           address in addresses.items()).encode()})
         scratch.start("munged", ["munged", "--foreground", "--force", f"--socket={self.home}/munge.sock",
                                  *(f"--{kind}-file={self.home}/munge.{kind}" for kind in ("key", "pid", "seed"))])
         wait_for(lambda: os.path.exists(f"{self.home}/munge.sock"), 20, "munged listens")
@@ -63,7 +66,8 @@ class Site:
         wait_for(lambda: all(node.ready() and node.alive_members() == NODES for node in self.nodes), 60, "the cluster forms")
 
     def on(self, node, *words):
-        return ["ip", "netns", "exec", node.host.namespace, "unshare", "--uts", "sh", "-ec", ENTER, node.name, self.home, node.home, *words]
+        return ["ip", "netns", "exec", node.host.namespace, "unshare", "--uts", "sh", "-ec", ENTER, node.name, self.home,
+                node.home, *words]
 
     def submit(self, script, *arguments):
         write_tree(self.home, {"job.sh": script.encode()})

@@ -35,7 +35,8 @@ def _(context):
         readers = [user.uid for user in (alice, bob) if user.execute("cat", f"{alice.home}/{place}/small").returncode == 0]
         expect_equal(readers, [alice.uid], f"the readers of {place}")
     for node in nodes:
-        expect_equal(bob.execute("grep", "-rls", "the-secret", node.config["node"]["data_dir"]).stdout, "", "the cache's open files")
+        expect_equal(bob.execute("grep", "-rls", "the-secret", node.config["node"]["data_dir"]).stdout, "",
+                     "the cache's open files")
         for words in (("get", NAME), ("warm", NAME), ("mount", NAME, "m"), ("unpin", NAME), ("publish", source, NAME)):
             expect("belongs to the user 1001" in bob.run(node, *words, status=1).stderr, words)
         expect_equal([NAME in user.run(node, "ls", "--names").stdout for user in (alice, bob)], [True, False], "who sees it")
@@ -59,13 +60,15 @@ def _(context):
     repo, source = hub.add("org/model", model_files(3 * MIB)), context.scratch.dir("source")
     for _ in range(3):
         alice.run(node, "publish", write_tree(source, {"a": os.urandom(4 * MIB)}), NAME)
-    for words in (("publish", write_tree(source, {"a": os.urandom(4 * MIB)}), NAME, "--keep", "3"), ("mount", "hf:org/model", "m")):
+    for words in (("publish", write_tree(source, {"a": os.urandom(4 * MIB)}), NAME, "--keep", "3"),
+                  ("mount", "hf:org/model", "m")):
         expect("cache.max_user_bytes" in alice.run(node, *words, status=1).stderr, words)
     bob.run(node, "mount", "hf:org/model", "m")
     expect_equal(hashes_in(f"{bob.home}/m/"), hashes_of(repo), "another user's mount")
     alice.run(node, "unpin", NAME)
     alice.run(node, "mount", "hf:org/model", "m")
-    for words in (("pause",), ("drain",), ("reload",), ("gc",), ("verify",), ("warm", NAME, "--all"), ("warm", "hf:org/model", "--pin"),
+    for words in (("pause",), ("drain",), ("reload",), ("gc",), ("verify",), ("warm", NAME, "--all"),
+                  ("warm", "hf:org/model", "--pin"),
                   ("warm", "hf:org/model", "--from", "/root"), ("rm", "hf:org/model"), ("publish", source, NAME, "--all")):
         problem = alice.run(node, *words, status=1).stderr
         expect("only" in problem, f"{words}: {problem}")

@@ -5,13 +5,13 @@ import pathlib
 
 from harness.cases import case, expect, expect_equal
 from harness.cluster import merged
-from harness.hub_clients import hashes_in, hashes_of, in_background
+from harness.hub_clients import hashes_in, hashes_of, in_background, model_files
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.objects import BACKED, Store, s3
 from harness.objects import start_nodes as start_object_nodes
-from harness.operations.commands import restart, run, start_nodes
+from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.operations.csi_client import OK, CsiDriver
 from harness.process import wait_for
 
@@ -75,6 +75,27 @@ def _(context):
     before = len(store.relay.requests)
     run(second, "mount", PREFIX, directory, "--offline")
     expect_equal((hashes_in(directory), len(store.relay.requests)), (sha256s(files), before), "the files and requests")
+
+
+@case("--offline takes this node's pin once the node of a later pin has unpinned it, or has left")
+def _(context):
+    _, repo, (first, second) = start_with_model(context, 2)
+    run(first, "warm", "--pin", MODEL)
+    pinned, directory = repo.resolve(), context.scratch.dir("model")
+
+    def offline_version():
+        return run_json(first, "mount", MODEL, directory, "--offline", "--replace")["version"]
+
+    repo.commit(model_files())
+    run(second, "warm", "--pin", MODEL)
+    expect_equal(offline_version(), repo.resolve(), "the later pin")
+    run(second, "unpin", MODEL)
+    wait_for(lambda: offline_version() == pinned, 20, "the remaining pin counts", 0.5)
+    repo.commit(model_files())
+    run(second, "warm", "--pin", MODEL)
+    second.stop()
+    wait_for(lambda: first.alive_members() == 1, 20, "the node has left")
+    expect_equal(offline_version(), pinned, "the pin of the remaining node")
 
 
 @case("objects mount in a cache that is hardly larger than they are, and serve a peer from there")

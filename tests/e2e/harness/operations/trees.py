@@ -62,8 +62,10 @@ class User:
         os.chmod(self.home, 0o755)
 
     def execute(self, *words, **variables):
-        return subprocess.run(words, user=self.uid, group=self.uid, extra_groups=[], cwd=self.home, capture_output=True, text=True,
-                              errors="replace", check=False, timeout=120, env={"HOME": self.home, "PATH": os.defpath, **variables})
+        return subprocess.run(words, user=self.uid, group=self.uid, extra_groups=[], cwd=self.home, capture_output=True,
+                              text=True,
+                              errors="replace", check=False, timeout=120,
+                              env={"HOME": self.home, "PATH": os.defpath, **variables})
 
     def run(self, node, *words, status=0, **variables):
         done = self.execute(self._program, "--api", f"{node.home}/user.sock", *words, **variables)
