@@ -21,13 +21,13 @@ class Answer:
     body: bytes
 
 
-def http_request(method, url, headers=None, timeout=30):
+def http_request(method, url, headers=None, timeout=30, body=None):
     """One request on a connection of its own; header names in lower case."""
     parts = urllib.parse.urlsplit(url)
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=timeout)
     try:
         path = parts.path + ("?" + parts.query if parts.query else "")
-        connection.request(method, path, headers=headers or {})
+        connection.request(method, path, body, headers or {})
         response = connection.getresponse()
         names = {name.lower(): value for name, value in response.getheaders()}
         return Answer(response.status, names, response.read())

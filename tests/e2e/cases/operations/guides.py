@@ -51,6 +51,7 @@ NOT_RUN = [
     ("runtimes.md", r"docker |oras ", "needs dockerd and other registries", "pull_logins: Docker logs in and pulls by a"),
     ("runtimes.md", r"echo 'machine|enroot ", "Debian 12 has no enroot", "pull_logins: enroot pulls from a mirror port"),
     ("runtimes.md", r"(HTTP_PROXY=\S+ )?ollama ", "needs a registry of models", "pull_answers: Ollama pulls a model"),
+    ("slurm.md", r"", "needs Slurm; `./dev soak publications` runs these very scripts", None),
 ]
 
 STORE, SITE = "10.0.0.8", "10.0.0.9"

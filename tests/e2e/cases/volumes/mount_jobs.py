@@ -2,10 +2,11 @@
 
 import concurrent.futures
 import os
+import shutil
 import signal
 import subprocess
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import Skip, case, expect, expect_equal
 from harness.hub_clients import hashes_in, hashes_of, model_files
 from harness.hub_content import Lfs
 from harness.image import MIB
@@ -154,6 +155,16 @@ def _(context):
             CsiDriver(context.scratch, node)
         wait_for(lambda target=target: target not in mounts(node), 30, "the volume is released")
     wait_for(lambda: not volumes(node), 10, "no tree is left")
+
+
+@case("a volume is unpublished on a kernel without statx")
+def _(context):
+    if not shutil.which("strace"):
+        raise Skip("run dev.d/setup.sh trace")
+    _, _, (node,) = start_with_model(context)
+    driver = CsiDriver(context.scratch, node, ("strace", "-f", "-e", "trace=statx", "-e", "inject=statx:error=ENOSYS"))
+    target = f"{context.scratch.dir('pod')}/mount"
+    expect_equal([driver.publish(target, SOURCE), driver.unpublish(target)], [(OK, "")] * 2, "the answers")
 
 
 @case("an overlay volume stays marked as damaged after its blob is fetched again and waggled restarts")

@@ -32,7 +32,7 @@ def _map(number, entries):
 class CsiDriver:
     """A running waggle-csi beside `node`."""
 
-    def __init__(self, scratch, node):
+    def __init__(self, scratch, node, prefix=()):
         try:
             path = program("waggle-csi")
         except AssertionError:
@@ -40,7 +40,7 @@ class CsiDriver:
         self._home = scratch.dir(node.name, "csi")
         self.socket = os.path.join(self._home, "csi.sock")
         self.process = scratch.start(f"csi-{node.name}", [
-            path, "--endpoint", f"unix://{self.socket}", "--api", node.socket, "--node-id", node.name])
+            *prefix, path, "--endpoint", f"unix://{self.socket}", "--api", node.socket, "--node-id", node.name])
         wait_for(lambda: self.call("Identity/Probe")[0] == OK, 20, "waggle-csi answers")
 
     def call(self, method, message=b"", seconds=120):
