@@ -173,13 +173,15 @@ def beside_prefetch(rack: Rack, model: Job, image: Job, options: argparse.Namesp
     return {**figures, "time": beside / alone, "prefetch_loss": (figures["time"] - warm_alone) * options.mib / options.image_mib}
 
 
-def summarise(name: str, runs: list[Figures], options: argparse.Namespace, goal: float, unit: str, **more: float) -> None:
+def summarise(name: str, runs: list[Figures], options: argparse.Namespace, goal: float | None, unit: str, **more: float) -> None:
     medians = {key: round(statistics.median(run[key] for run in runs), 3) for key in runs[0]}
-    times, copies_max = sorted(round(run["time"], 3) for run in runs), round(max(run["copies"] for run in runs), 3)
+    times, value = sorted(round(run["time"], 3) for run in runs), medians.pop("time")
     params = {key: value for key, value in vars(options).items() if key != "rows" and value}
-    value = medians.pop("time")
-    report(f"jobs/{name}", params, value=value, unit=unit, spread=[times[0], times[-1]], goal=goal,
-           met=value <= goal and copies_max <= COPIES_GOAL, copies_max=copies_max, **medians, **more)
+    if "copies" in medians:
+        more["copies_max"] = round(max(run["copies"] for run in runs), 3)
+    if goal:
+        more.update(goal=goal, met=value <= goal and more.get("copies_max", 0) <= COPIES_GOAL)
+    report(f"jobs/{name}", params, value=value, unit=unit, spread=[times[0], times[-1]], **medians, **more)
 
 
 def run_publish_row(name: str, scratch: Scratch, options: argparse.Namespace) -> None:
@@ -189,7 +191,7 @@ def run_publish_row(name: str, scratch: Scratch, options: argparse.Namespace) ->
         with rack.daemons(options.config) as nodes:
             runs.append(publish_versions(rack, nodes, [options.mib * MIB // count // 2 * 2] * count, waggle) if count
                         else publish_tree(rack, nodes, options.tree, waggle))
-    summarise(name, runs, options, PUBLISH_GOAL, "of the bound" if count else "of tar's time")
+    summarise(name, runs, options, PUBLISH_GOAL if count else None, "of the bound" if count else "of tar's time")
 
 
 def run_row(name: str, options: argparse.Namespace) -> None:

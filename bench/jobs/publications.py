@@ -55,7 +55,7 @@ def publish_versions(rack: Rack, nodes: list[Any], sizes: list[int], waggle: Wag
         change_values(f"{source}/{name}", 0.02)
     second, delta_received = publish()
     write_new()
-    return {"time": first * rack.rate / size, "copies": 0, "received": received, "delta_time": second / first,
+    return {"time": first * rack.rate / size, "received": received, "delta_time": second / first,
             "delta_received": delta_received, "different_time": publish()[0] / first}
 
 
@@ -89,6 +89,6 @@ def publish_tree(rack: Rack, nodes: list[Any], source: str, waggle: Waggle) -> d
                        check=True)
     os.unlink(directory)
     tar = tar_seconds(rack, source)
-    return {"time": seconds / tar, "copies": 0, "seconds": seconds, "tar_seconds": tar,
+    return {"time": seconds / tar, "seconds": seconds, "tar_seconds": tar,
             "publisher_mib": peak_memory_mib(nodes[0]), "receiver_mib": peak_memory_mib(nodes[1]),
             "files": sum(len(names) for _, _, names in os.walk(source))}

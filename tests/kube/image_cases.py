@@ -38,6 +38,12 @@ def run_waggled(lab, node, key):
         "--mount=type=tmpfs,dst=/run/waggle,options=mode=0777", WAGGLE, "waggled"))
 
 
+def stop_waggled(node, daemon):
+    """A signal to `daemon` would end only the nsenter before ctr."""
+    node.ctr("tasks", "kill", "waggled")
+    expect(daemon.wait(60) == 0, f"waggled's exit code:\n{daemon.tail()}")
+
+
 def give_pod_network(node, ports):
     """A network namespace as a container runtime makes it for a pod: a bridge, and `ports` of the node's loopback.
 
@@ -107,6 +113,7 @@ def _(context):
     address = lab.addresses["n1"]
     expect(not reaches(other.host, address, port), f"{address}:{port} is closed for another host")
     expect(not reaches(node.host, address, port), f"{address}:{port} is closed for the node, too: loopback alone")
+    stop_waggled(node, daemon)
 
 
 def in_container(node, *words):
@@ -158,6 +165,8 @@ def _(context):
     lab.registry.stop()
     pull(nodes[2], image, "@" + image.manifest.digest)
     expect_equal(lab.registry.log.blob_bytes(), before, "bytes of the registry after it was stopped")
+    for node, daemon in zip(nodes, daemons):
+        stop_waggled(node, daemon)
 
 
 def context_image(context, lab, *sizes):

@@ -28,7 +28,7 @@ class Pod(LanNode):
         self.uid = made["metadata"]["uid"]
         fields = {"spec.nodeName": node.name, "metadata.namespace": "waggle", "metadata.name": self.pod}
         self._environment = {
-            variable["name"]: fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
+            variable["name"]: variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
             for variable in made["spec"]["containers"][0]["env"]}
         with open(control.certificate) as source, open(f"{self.account}/ca.crt", "w") as copy:
             copy.write(source.read())

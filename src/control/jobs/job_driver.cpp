@@ -5,6 +5,7 @@
 #include "base/user_text.hpp"
 #include "content/origin_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
@@ -52,7 +53,13 @@ std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
 
 void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
                     std::shared_ptr<JobProgress> progress) {
-  for (const Digest& blob : remove_pins(deps.pins, matches).value_or(std::set<Digest>())) {
+  std::set<Digest> released = remove_pins(deps.pins, matches).value_or(std::set<Digest>());
+  // The size of a pin of objects is that of the objects, without their list.
+  for (const auto& [id, snapshot] : deps.snapshots.all()) {
+    if (!snapshot->parts.empty() && snapshot->parts.back().path == Snapshot::list_path)
+      released.erase(snapshot->parts.back().digest);
+  }
+  for (const Digest& blob : released) {
     const auto known = deps.store.known(blob);
     if (!known || deps.storage_of(blob) == BlobStorage::absent) continue;
     progress->add_size(known->size);

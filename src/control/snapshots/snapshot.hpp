@@ -25,6 +25,9 @@ struct SnapshotEntry {
 };
 
 struct Snapshot {
+  /// Of the last part, if that is the list of a pin's objects.
+  static constexpr const char* list_path = "/";
+
   cache::ImagePin pin;           ///< its name, and the root under which it would be pinned
   std::string version;           ///< a commit, a manifest's digest, or a hash of the objects' ETags
   std::string selection{};       ///< "--include *.json", or empty for all of it

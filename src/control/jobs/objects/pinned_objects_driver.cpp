@@ -36,7 +36,7 @@ boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot,
     is_stored = co_await builder->keep_small_blob(owner, digest, text);
   // Without a list, the name must not go on standing for an earlier pin.
   snapshot->names[name()] = {digest, is_stored ? text->size() : 0, ""};
-  if (is_stored) snapshot->parts.push_back({"/", text->size(), digest});
+  if (is_stored) snapshot->parts.push_back({Snapshot::list_path, text->size(), digest});
 }
 
 boost::asio::awaitable<std::string> PinnedObjects::load() {

@@ -53,7 +53,10 @@ def signature_of(url):
 
 
 def pinned_bytes(node):
-    return sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["pinned"])
+    """Without the pins' own lists of their objects."""
+    digests = [blob["digest"].removeprefix("sha256:") for blob in node.api("blobs")["blobs"] if blob["pinned"]]
+    blobs = [pathlib.Path(node.home, "data/blobs/sha256", digest[:2], digest).read_bytes() for digest in digests]
+    return sum(len(blob) for blob in blobs if not blob.startswith(b"waggle-snapshot-1"))
 
 
 @case("put and get carry files, pipes and prefixes, and objects status counts them")
