@@ -54,10 +54,8 @@ std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
 void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
                     std::shared_ptr<JobProgress> progress) {
   std::set<Digest> released = remove_pins(deps.pins, matches).value_or(std::set<Digest>());
-  // The size of a pin of objects is that of the objects, without their list.
   for (const auto& [id, snapshot] : deps.snapshots.all()) {
-    if (!snapshot->parts.empty() && snapshot->parts.back().path == Snapshot::list_path)
-      released.erase(snapshot->parts.back().digest);
+    if (const auto list = snapshot->object_list()) released.erase(*list);
   }
   for (const Digest& blob : released) {
     const auto known = deps.store.known(blob);

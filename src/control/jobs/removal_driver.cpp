@@ -68,10 +68,12 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     // A pack goes with its last record.
     for (const auto& [pack, has_objects] : named_.packs()) blobs_.erase(pack);
     const Inventory& inventory = deps_.core.inventory();
+    JobProgress uncounted(steady_now(), "");
     for (const Digest& blob : blobs_) {
       const bool stays = deps_.pins.table().is_pinned(blob) || inventory.holds().is_replica(blob) ||
                          inventory.holds().is_mounted(blob) || inventory.has_needed_slices(blob);
-      if (!stays && !inventory.catalog().copies_of(blob).empty()) request_.remove(blob, *progress_);
+      if (!stays && !inventory.catalog().copies_of(blob).empty())
+        request_.remove(blob, lists_.contains(blob) ? uncounted : *progress_);
     }
     if (!has_found && std::ranges::any_of(blobs_, [&](const Digest& blob) {
           return inventory.holds().is_mounted(blob);
@@ -141,6 +143,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (!matches(*snapshot)) continue;
       if (mirror::names_model(snapshot->pin.name)) progress_->set_commit(snapshot->version);
       for (const Digest& blob : snapshot->blobs()) blobs_.insert(blob);
+      if (const auto list = snapshot->object_list()) lists_.insert(*list);
       ids.push_back(id);
     }
     for (const std::string& id : ids) deps_.snapshots.remove(id);
@@ -185,6 +188,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   RemovalRequest request_;
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> blobs_;
+  std::set<Digest> lists_;  ///< see Snapshot::object_list()
   bool is_canceled_ = false;
 };
 

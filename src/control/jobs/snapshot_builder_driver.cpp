@@ -28,7 +28,22 @@ std::string WarmOptions::filter_text() const {
   return text;
 }
 
+boost::asio::awaitable<void> SnapshotBuilder::wait_until_evictable(std::uint64_t bytes) {
+  const std::uint64_t needed = 2 * bytes + 16 * limits::MiB;  // with segments and metadata
+  const TimePoint deadline = steady_now() + std::chrono::seconds(15);
+  while (!is_over() && steady_now() < deadline) {
+    Inventory& inventory = deps_.core.inventory();
+    if (inventory.knows_replicas() || inventory.catalog().by_use().empty()) break;
+    const bool fits = inventory.make_room(deps_.core.now(), needed);
+    deps_.core.pump();
+    if (fits) break;
+    co_await sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
 boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, Missing missing) {
+  if (const auto bytes = is_over() ? std::nullopt : missing())
+    co_await wait_until_evictable(*bytes);
   if (options_.user && !is_over()) check_user_quota(missing().value_or(0));
   if (is_over() || (!options_.pin && !options_.mount)) co_return;
   if (options_.mount && !deps_.mounts.table().shown_at(options_.mount->directory).empty()) {

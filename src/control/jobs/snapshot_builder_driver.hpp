@@ -55,6 +55,9 @@ class SnapshotBuilder {
   /// Waits until a pin or a mount may download, or fails it: see JobTable::admit.
   /// @param outline  the snapshot without its blobs; must outlive the call
   boost::asio::awaitable<void> reserve(const Snapshot* outline, Missing missing);
+  /// A node that has just started evicts nothing until it knows its replicas. Waits for that, if so
+  /// many bytes may need an eviction. reserve() includes it.
+  boost::asio::awaitable<void> wait_until_evictable(std::uint64_t bytes);
   /// These pins do not count against the user's quota.
   void expect_to_replace(cache::PinTable::Filter pins) { replaced_ = std::move(pins); }
   /// The origin has not confirmed that this version is the current one.

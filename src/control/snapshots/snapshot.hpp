@@ -48,6 +48,11 @@ struct Snapshot {
   [[nodiscard]] bool has_packs() const;
   /// True if a mount of the other would show the same, though a URL's signature may differ.
   [[nodiscard]] bool has_same_files(const Snapshot& other) const;
+  /// The list of a pin's objects. The sizes that users are told leave it out.
+  [[nodiscard]] std::optional<Digest> object_list() const {
+    return !parts.empty() && parts.back().path == list_path ? std::optional(parts.back().digest)
+                                                            : std::nullopt;
+  }
   /// Each once, in order, without that of no bytes.
   [[nodiscard]] std::vector<Digest> blobs() const;
 

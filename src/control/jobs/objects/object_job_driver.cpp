@@ -221,6 +221,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   }
 
   asio::awaitable<void> reserve() {
+    std::uint64_t bytes = 0;
+    for (const mirror::SelectedObject& object : objects_) bytes += object.size;
+    co_await builder_.wait_until_evictable(bytes);
     const SnapshotBuilder::Missing missing = [this] { return find_whole_blobs(); };
     if (request_.options.mount || request_.options.user)
       co_await builder_.reserve(&snapshot_, missing);
