@@ -263,6 +263,8 @@ TEST_SUITE("ops/metrics") {
       CHECK(handle_api(request, source).status == 400);
       request.parameters.pop_back();
     }
+    CHECK(source.commanded == NodeCommand{});
+    CHECK(handle_api(request, source).body == "{\"id\":\"00000000000000ab\"}\n");
     NodeCommand expected{"warm", "hf:a/b", false, "", {"*.json", "*.bin"}, {}, "n*,zone=a"};
     expected.caller = ApiRequest().caller;
     CHECK(source.commanded == expected);
