@@ -93,6 +93,7 @@ def _(context):
     node.start()
     wait_members(nodes)
     expect(not is_marked_drained(node), "the node is still marked as drained after a restart")
+    wait_for(lambda: held([node]) == 0, TIMEOUT, "the new holders have confirmed their copies to the restarted node")
     put_objects([node], [5000], "last")
     expect_equal(held([node]), 1, "its replicas after a PUT through it")
 
