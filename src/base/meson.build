@@ -17,6 +17,7 @@ base_lib = static_library('waggle_base',
   'crypto/random_source.cpp',
   'crypto/sha256.cpp',
   'crypto/sha256_lanes.cpp',
+  'crypto/sha256_steps.cpp',
   'crypto/siphash.cpp',
   cpp_args: '-DOPENSSL_SUPPRESS_DEPRECATED',  # for crypto/sha256.cpp, which may not come first in a unity file
   include_directories: src_include, override_options: core_options, implicit_include_directories: false,

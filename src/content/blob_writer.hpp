@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
 #include "content/blob_reader.hpp"
 
@@ -28,6 +29,10 @@ class BlobWriter {
 
   /// Tells how many bytes will be written, before the first write. Optional.
   virtual void expect(std::uint64_t /*size*/) {}
+  /// The hints for sha256_in_steps() in the next write. Optional.
+  virtual void expect_steps(std::span<const Midstate> /*hints*/) {}
+  /// What sha256_in_steps() returned in the last write. Only the cache's own writers know it.
+  [[nodiscard]] virtual std::span<const Midstate> last_steps() const { return {}; }
   /// Appends the block. Hashing and writing happen on a worker.
   virtual void async_write(std::shared_ptr<const Bytes> block, Callback<void> done) = 0;
   /// The bytes written so far, for sendfile and pread; valid after the first write has finished,

@@ -6,6 +6,7 @@ mirror_sources = files(
   'publications/publication_name.cpp',
   'publications/tree_manifest.cpp',
   'mount_point_driver.cpp',
+  'publications/tree_copy_driver.cpp',
   'mount_tables_driver.cpp',
   'object_reference.cpp',
   'public_address.cpp',

@@ -1,10 +1,11 @@
-// The input is tried as a manifest, a frame of a delta, a publication's value and name, and a host
+// The input is tried as a manifest, a record or frame of a delta, a publication's value and name, and a host
 // list.
 #include "base/host_list.hpp"
 #include "control/publications/delta.hpp"
 #include "control/publications/publication.hpp"
 #include "target.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
 namespace waggle::fuzz {
@@ -30,7 +31,23 @@ void check_manifest(const TreeManifest& manifest) {
          "the snapshot knows its files");
 }
 
+void check_record(ByteView bytes) {
+  std::size_t at = 0;
+  const auto read = [&](MutableByteView out) {
+    if (out.size() > bytes.size() - at) return false;
+    std::ranges::copy(bytes.subspan(at, out.size()), out.begin());
+    at += out.size();
+    return true;
+  };
+  const auto record = node::DeltaRecord::decode(read, sha256_step_bytes + 1);
+  if (!record) return;
+  Bytes again;
+  record->append_to(again);
+  expect(as_text(again) == as_text(bytes.first(at)), "a record survives a round trip");
+}
+
 void run(ByteView bytes) {
+  check_record(bytes);
   const std::string text(as_text(bytes));
   if (const auto manifest = TreeManifest::decode(text)) check_manifest(*manifest);
   Bytes block(1001);
@@ -55,8 +72,9 @@ std::vector<Bytes> seeds() {
   Bytes changed(1001);
   changed.back() = std::byte{1};
   Bytes delta;
-  node::append_delta(Bytes(changed.size()), changed, delta);
-  return {bytes_of(manifest.encode()), to_bytes(ByteView(delta).subspan(node::delta_length_bytes)),
+  const node::DeltaRecord record{node::delta_frame(Bytes(changed.size()), changed), {Midstate()}};
+  record.append_to(delta);
+  return {bytes_of(manifest.encode()), record.frame, delta,
           bytes_of("0000000000000001 7 public"), bytes_of("waggle://a/b@0123456789ab"),
           bytes_of("r[1-2]n[01,10-11]")};
 }

@@ -19,7 +19,7 @@ namespace waggle {
 [[nodiscard]] inline std::optional<std::uint32_t> peer_uid_of(int socket) {
   static const std::string unmapped = [] {
     const auto map = read_file("/proc/self/uid_map", 65536);
-    if (!map || map->find("4294967295") != std::string::npos) return std::string();
+    if (map && map->find("4294967295") != std::string::npos) return std::string();
     const auto overflow = read_file("/proc/sys/kernel/overflowuid", 64);
     return overflow ? *overflow : "65534\n";
   }();

@@ -2,25 +2,23 @@
 #include "cache/io/new_blob_driver.hpp"
 
 #include "base/blob_layout.hpp"
+#include "base/crypto/sha256_steps.hpp"
 #include "base/limits.hpp"
 #include "cache/error.hpp"
-
-#include <algorithm>
 
 namespace waggle::cache {
 
 NewBlob::~NewBlob() { static_cast<void>(file_.ops().unlink(path_)); }
 
-Result<void> NewBlob::append(ByteView bytes) {
-  constexpr std::uint64_t step = limits::chunk_bytes_min;
+Result<void> NewBlob::append(ByteView bytes, std::span<const Midstate> hints) {
+  static_assert(limits::chunk_bytes_min % sha256_step_bytes == 0);
   if (bytes.size() > limits::blob_bytes_max - hash_.length()) return CacheError::invalid;
   if (const auto written = file_.pwrite(bytes, hash_.length()); !written) return written;
   write_back_.add(hash_.length(), bytes.size());
-  while (!bytes.empty()) {
-    const std::size_t count = std::min<std::uint64_t>(bytes.size(), step - hash_.length() % step);
-    hash_.update(bytes.first(count));
-    bytes = bytes.subspan(count);
-    if (hash_.length() % step == 0) states_.push_back(hash_.midstate());
+  std::uint64_t step = hash_.length() / sha256_step_bytes;
+  last_steps_ = sha256_in_steps(hash_, bytes, hints);
+  for (const Midstate& state : last_steps_) {
+    if (++step * sha256_step_bytes % limits::chunk_bytes_min == 0) states_.push_back(state);
   }
   return {};
 }

@@ -21,7 +21,10 @@ class NewBlob {
   NewBlob& operator=(const NewBlob&) = delete;
 
   /// Errors: invalid (beyond limits::blob_bytes_max), disk_full, io.
-  Result<void> append(ByteView bytes);
+  /// @param hints  see sha256_in_steps()
+  Result<void> append(ByteView bytes, std::span<const Midstate> hints = {});
+  /// What sha256_in_steps() returned in the last append().
+  [[nodiscard]] const std::vector<Midstate>& last_steps() const { return last_steps_; }
   /// As WriteBack::is_due(), run() and sync().
   [[nodiscard]] bool needs_write_back() const { return write_back_.is_due(); }
   Result<void> write_back() { return write_back_.run(file_); }
@@ -40,6 +43,7 @@ class NewBlob {
   Sha256 hash_;
   /// After each limits::chunk_bytes_min, because the chunk size depends on the final size.
   std::vector<Midstate> states_;
+  std::vector<Midstate> last_steps_;
 };
 
 }  // namespace waggle::cache

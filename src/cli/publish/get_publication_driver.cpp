@@ -5,12 +5,12 @@
 #include "cli/publish/local_tree_driver.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
+#include "mirror/huggingface/snapshot_directory_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "mirror/publications/tree_copy_driver.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sodium.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 
 #include <filesystem>
@@ -21,78 +21,21 @@ namespace {
 using mirror::ModelResult;
 using mirror::TreeEntry;
 
-/// Each entry is renamed into place, and no link in the target is followed.
-class TreeCopy {
- public:
-  /// @param goes_on  is told the bytes that were copied
-  TreeCopy(const LocalTree& source, std::string root, mode_t mode,
-           std::function<bool(std::uint64_t)> goes_on)
-      : source_(source), root_(std::move(root)), mode_(mode), goes_on_(std::move(goes_on)) {}
-
-  ModelResult<void> run() {
-    std::error_code error;
-    std::filesystem::create_directories(std::filesystem::path(root_).parent_path(), error);
-    if (::mkdir(root_.c_str(), mode_) != 0 && errno != EEXIST) return path_error("create", root_);
-    for (const TreeEntry& entry : source_.outline().entries) {
-      const std::filesystem::path path = entry.path;
-      Descriptor parent(::open(root_.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-      for (const auto& part : path.parent_path())
-        parent = Descriptor(
-            ::openat(parent.get(), part.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-      if (parent.is_open() && place(entry, parent.get(), path.filename())) continue;
-      const bool is_directory = errno == EISDIR;
-      mirror::ModelError problem = path_error("write", root_ + "/" + entry.path);
-      if (is_directory)
-        problem.message += "; this version has a file there, so remove the directory";
-      ::unlinkat(parent.get(), staged_.c_str(), 0);
-      return problem;
-    }
-    return {};
+ModelResult<void> copy_tree(const LocalTree& source, const std::string& directory,
+                            const mirror::TreeCopy::Options& how) {
+  std::error_code error;
+  std::filesystem::create_directories(std::filesystem::path(directory).parent_path(), error);
+  if (::mkdir(directory.c_str(), how.mode) != 0 && errno != EEXIST)
+    return mirror::file_error("create", directory);
+  const auto copy = mirror::TreeCopy::open(directory, "", how);
+  if (!copy) return copy.error();
+  for (const TreeEntry& entry : source.outline().entries) {
+    const auto file = entry.is_file() ? source.open(entry) : ModelResult<Descriptor>();
+    if (!file) return file.error();
+    if (auto added = copy->add(entry, file->get()); !added) return added;
   }
-
- private:
-  /// @return false, with errno set
-  bool place(const TreeEntry& entry, int parent, const std::string& name) {
-    if (entry.kind == TreeEntry::Kind::directory) {
-      struct stat status {};
-      if (::fstatat(parent, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-          S_ISDIR(status.st_mode))
-        return true;
-      ::unlinkat(parent, name.c_str(), 0);
-      return ::mkdirat(parent, name.c_str(), mode_) == 0;
-    }
-    const bool is_staged = entry.is_file()
-                               ? stage(entry, parent)
-                               : ::symlinkat(entry.target.c_str(), parent, staged_.c_str()) == 0;
-    return is_staged && ::renameat(parent, staged_.c_str(), parent, name.c_str()) == 0;
-  }
-
-  bool stage(const TreeEntry& entry, int parent) {
-    const auto in = source_.open(entry);
-    if (!in) return false;
-    const mode_t mode = entry.kind == TreeEntry::Kind::executable ? mode_ : mode_ & 0666U;
-    Descriptor out(
-        ::openat(parent, staged_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
-    if (!out.is_open()) return false;
-    for (off_t at = 0; static_cast<std::uint64_t>(at) < entry.size;) {
-      const ssize_t count = ::sendfile(out.get(), in->get(), &at, 16 * limits::MiB);
-      if (count < 0) return false;
-      if (count > 0 && goes_on_(static_cast<std::uint64_t>(count))) continue;
-      errno = count > 0 ? EINTR : EIO;
-      return false;
-    }
-    const std::array<timespec, 2> times{
-        {{0, UTIME_OMIT}, {static_cast<time_t>(entry.modified_seconds), 0}}};
-    ::futimens(out.get(), times.data());
-    return ::close(out.release()) == 0;
-  }
-
-  const LocalTree& source_;
-  std::string root_;
-  mode_t mode_;
-  std::function<bool(std::uint64_t)> goes_on_;
-  std::string staged_ = fmt::format(".waggle-{:08x}", randombytes_random());
-};
+  return {};
+}
 
 /// @return the volume as waggled describes it
 ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const std::string& id,
@@ -116,12 +59,13 @@ ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const st
   progress.set_totals(tree->outline().bytes(), 0);
   struct stat status {};
   const bool is_public = ::stat(path.c_str(), &status) == 0 && (status.st_mode & S_IROTH) != 0;
+  const auto goes_on = [&](std::uint64_t bytes) {
+    progress.add_fetched(bytes);
+    return !is_interrupted() &&
+           (Clock::now() - borrowed < std::chrono::minutes(1) || borrow().has_value());
+  };
   const auto copied =
-      TreeCopy(*tree, directory, is_public ? 0777 : 0700, [&](std::uint64_t bytes) {
-        progress.add_fetched(bytes);
-        return !is_interrupted() &&
-               (Clock::now() - borrowed < std::chrono::minutes(1) || borrow().has_value());
-      }).run();
+      copy_tree(*tree, directory, {.mode = is_public ? 0777U : 0700U, .goes_on = goes_on});
   if (!borrow()) return ended;
   if (!copied) return copied.error();
   return {boost::system::in_place_value, *volume};

@@ -1,6 +1,8 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
+#include "mirror/huggingface/snapshot_directory_driver.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,11 +30,6 @@ std::array<std::int64_t, 6> tree_stamp_of(const struct stat& status) {
 
 }  // namespace
 
-ModelError path_error(std::string_view action, const std::string& path) {
-  const std::string cause = std::generic_category().message(errno);
-  return {"cannot " + std::string(action) + " " + mirror::quote_name(path) + ": " + cause};
-}
-
 ModelError LocalTree::changed(const std::string& relative) const {
   return {mirror::quote_name(full_path(relative)) +
           " changed while it was being read; run the command again when its writer has finished"};
@@ -40,7 +37,7 @@ ModelError LocalTree::changed(const std::string& relative) const {
 
 ModelResult<LocalTree> LocalTree::scan(const std::string& path) {
   struct stat status {};
-  if (::stat(path.c_str(), &status) != 0) return path_error("read", path);
+  if (::stat(path.c_str(), &status) != 0) return mirror::file_error("read", path);
   LocalTree tree;
   tree.root_ = path;
   tree.is_file_ = !S_ISDIR(status.st_mode);
@@ -63,7 +60,7 @@ ModelResult<void> LocalTree::add_children(const std::string& prefix) {
     if (auto added = add(prefix + child->path().filename().string()); !added) return added;
   }
   errno = error.value();
-  return error ? path_error("list", full_path(prefix)) : ModelResult<void>();
+  return error ? mirror::file_error("list", full_path(prefix)) : ModelResult<void>();
 }
 
 ModelResult<void> LocalTree::add(const std::string& relative) {
@@ -75,7 +72,7 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
     return ModelError{mirror::quote_name(path) + " is longer than the limit of 3072 bytes"};
   struct stat status {};
   if (::fstatat(AT_FDCWD, path.c_str(), &status, is_file_ ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
-    return path_error("read", path);
+    return mirror::file_error("read", path);
   TreeEntry entry{relative, TreeEntry::Kind::directory};
   if (S_ISREG(status.st_mode)) {
     entry.kind = (status.st_mode & 0111) != 0 ? TreeEntry::Kind::executable : TreeEntry::Kind::file;
@@ -101,7 +98,7 @@ ModelResult<Descriptor> LocalTree::open(const TreeEntry& entry) const {
   Descriptor file(::open(full_path(entry.path).c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat status {};
   if (!file.is_open() || ::fstat(file.get(), &status) != 0)
-    return path_error("read", full_path(entry.path));
+    return mirror::file_error("read", full_path(entry.path));
   // A new hard link changes only the ctime, which check_unchanged() judges.
   const Stamp stamp = tree_stamp_of(status);
   if (!std::equal(stamp.begin(), stamp.begin() + 2, stamps_.at(entry.path).begin()))
@@ -139,7 +136,7 @@ ModelResult<ByteView> LocalTree::read() {
         ::read(file_.get(), &buffer_[filled],
                std::min<std::uint64_t>(buffer_.size() - filled, entry.size - offset_));
     if (count <= 0)
-      return count == 0 ? changed(entry.path) : path_error("read", full_path(entry.path));
+      return count == 0 ? changed(entry.path) : mirror::file_error("read", full_path(entry.path));
     filled += static_cast<std::size_t>(count);
     offset_ += static_cast<std::uint64_t>(count);
   }

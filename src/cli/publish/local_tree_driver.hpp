@@ -46,7 +46,4 @@ class LocalTree {
   Bytes buffer_;
 };
 
-/// "cannot ACTION 'PATH': " and errno's text.
-[[nodiscard]] mirror::ModelError path_error(std::string_view action, const std::string& path);
-
 }  // namespace waggle::cli

@@ -72,9 +72,7 @@ std::string mount_problem(const ops::NodeCommand& command, const CommandSubject&
 
 std::string publication_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
   const bool is_publication = std::holds_alternative<mirror::PublicationName>(subject);
-  if (is_publication && !command.to.empty())
-    return "a publication needs --mount or `waggle get`, not --to";
-  if (!command.draft.empty() && (!is_publication || !command.mount.empty()))
+  if (!command.draft.empty() && (!is_publication || !command.mount.empty() || !command.to.empty()))
     return "the parameter 'draft' applies only to a plain warm of a publication";
   return mount_problem(command, subject);
 }

@@ -14,6 +14,7 @@
 #include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_driver.hpp"
 #include "control/publications/draft.hpp"
+#include "control/publications/local_versions.hpp"
 #include "control/publications/publication_job_driver.hpp"
 #include "control/users/user_rules.hpp"
 #include "http/auth/docker_config.hpp"
@@ -199,20 +200,23 @@ PublicationDeps ContentJobs::publication_deps() const {
           config_.node.data_dir};
 }
 
-bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& name) const {
-  const auto publication = Publication::find(deps_.lookups, {name});
-  return publication && publication->is_readable_by(caller);
+bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& name,
+                           const std::string& version) const {
+  const auto publication = Publication::find(deps_.lookups, {name, version});
+  if (publication && !version.empty()) return publication->is_readable_by(caller);
+  // Loose blobs, and a version that no node has whole, may be private.
+  const auto newest = Publication::find(deps_.lookups, {name});
+  return newest && Publication{.owner = newest->owner}.is_readable_by(caller);
 }
 
 std::string ContentJobs::owner_problem(const ops::NodeCommand& command) const {
   if (!command.caller.is_user || (command.verb != "rm" && command.verb != "unpin")) return {};
   const std::string name = std::get<mirror::PublicationName>(subject_of(command)).name;
-  std::vector versions{Publication::find(deps_.lookups, {name})};
-  for (const auto& [id, snapshot] : deps_.snapshots.all()) {
-    if (snapshot->pin.name == name) versions.push_back(Publication::of(*snapshot));
-  }
-  for (const auto& version : versions) {
-    if (version && version->owner != command.caller.uid) return version->refusal();
+  const auto newest = Publication::find(deps_.lookups, {name});
+  if (newest && newest->owner != command.caller.uid) return newest->refusal();
+  const LocalVersions versions(deps_.snapshots.all(), name);
+  for (const auto& [publication, snapshot] : versions.all()) {
+    if (publication.owner != command.caller.uid) return publication.refusal();
   }
   return {};
 }

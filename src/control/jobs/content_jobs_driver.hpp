@@ -54,8 +54,9 @@ class ContentJobs {
                                const std::optional<CommandOrigin>& origin = std::nullopt);
   /// Unless it is refused, the job ends with a call of Upload::done.
   [[nodiscard]] JobStart publish(const ops::NodeCommand& command, Upload upload);
-  /// True if the name is that of a publication which the caller may read.
-  [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name) const;
+  /// True if this is a version of a publication which the caller may read.
+  [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
+                              const std::string& version) const;
   /// Continues a pause from before the restart.
   void restore_pause();
   /// The warm and unpin jobs of images, models and objects, newest last.

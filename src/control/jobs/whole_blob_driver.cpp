@@ -1,8 +1,8 @@
 // A part that lies in a file was written or checked just now, so it is read from the page cache.
 #include "control/jobs/whole_blob_driver.hpp"
 
+#include "base/assert.hpp"
 #include "base/limits.hpp"
-#include "http/callback_gate_driver.hpp"
 
 #include <unistd.h>
 
@@ -22,10 +22,20 @@ bool WholeBlob::buffer(const content::BodyPart& part) {
 }
 
 boost::asio::awaitable<bool> WholeBlob::flush() {
-  if (buffered_->empty()) co_return true;
-  mirror::CallbackGate<void> gate(executor_);
-  writer_->async_write(std::exchange(buffered_, std::make_shared<Bytes>()), gate.callback());
-  const auto written = co_await gate.wait(content::no_deadline);
+  if (!buffered_->empty()) begin_write(std::exchange(buffered_, std::make_shared<Bytes>()));
+  return end_write();
+}
+
+void WholeBlob::begin_write(std::shared_ptr<const Bytes> block, std::span<const Midstate> hints) {
+  WAGGLE_ASSERT(!writing_);
+  writer_->expect_steps(hints);
+  writer_->async_write(std::move(block), writing_.emplace(executor_).callback());
+}
+
+boost::asio::awaitable<bool> WholeBlob::end_write() {
+  auto gate = std::exchange(writing_, std::nullopt);
+  if (!gate) co_return true;
+  const auto written = co_await gate->wait(content::no_deadline);
   co_return written.has_value();
 }
 

@@ -3,21 +3,34 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/crypto/sha256_steps.hpp"
 #include "base/limits.hpp"
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
 
 namespace waggle::node {
 
 inline constexpr std::size_t delta_block_bytes = limits::MiB;
-inline constexpr std::size_t delta_length_bytes = 4;
-inline constexpr std::size_t delta_frame_bytes_max = 2 * delta_block_bytes;
 
-/// Appends the length and the frame that turn `base` into `block`. Equal blocks have no frame.
+/// The frame that turns `base` into `block`; empty if they are equal.
 /// @pre both have one size, of at most delta_block_bytes
-void append_delta(ByteView base, ByteView block, Bytes& out);
+[[nodiscard]] Bytes delta_frame(ByteView base, ByteView block);
 /// Turns the base's block into the new one. False if the frame is malformed.
 [[nodiscard]] bool apply_delta(ByteView frame, MutableByteView block);
+
+/// What a delta has for one block.
+struct DeltaRecord {
+  Bytes frame;
+  std::vector<Midstate> steps;  ///< of the new block: see sha256_in_steps()
+
+  void append_to(Bytes& out) const;
+  /// nullopt if it is malformed. @param read  fills a buffer with the delta's next bytes
+  [[nodiscard]] static std::optional<DeltaRecord> decode(
+      const std::function<bool(MutableByteView)>& read, std::size_t block_bytes);
+};
 
 /// False once a delta is unlikely to save half of the file. A changed header alone does not end it.
 /// @param done_bytes  of the file, for which the delta has `delta_bytes`

@@ -1,4 +1,4 @@
-// One block is in memory at a time.
+// One block is hashed and written while the next is read and compared.
 #include "control/publications/delta_files_driver.hpp"
 
 #include "control/publications/delta.hpp"
@@ -11,36 +11,48 @@ namespace waggle::node {
 
 namespace asio = boost::asio;
 
-asio::awaitable<bool> FileIntake::compare(std::shared_ptr<const Bytes> block) {
-  const std::size_t before = frames_->size();
-  const std::function<bool()> work = [block, base = base_, at = done_, frames = frames_,
+asio::awaitable<std::optional<Bytes>> FileIntake::compare(std::shared_ptr<const Bytes> block) {
+  const auto frame = std::make_shared<Bytes>();
+  const std::function<bool()> work = [block, base = base_, at = done_, frame,
                                       checksums = whole_ ? nullptr : checksums_] {
     Bytes old(block->size());
     if (!base->read(at, old)) return false;
-    append_delta(old, *block, *frames);
+    *frame = delta_frame(old, *block);
     if (checksums) checksums->push_back(XXH3_64bits(block->data(), block->size()));
     return true;
   };
-  bool pays = co_await blobs_.on_worker(work);
-  const bool is_equal = pays && frames_->size() == before + delta_length_bytes;
-  const std::uint64_t done = done_ + block->size();
-  pays = pays && !blobs_.is_over() &&
-         may_delta_pay(delta_->written().size + frames_->size(), done, base_->size());
-  if (pays && (frames_->size() >= delta_block_bytes || done == base_->size())) {
-    const content::BodyPart part = content::BodyPart::of(*frames_);
-    if (whole_ || !is_equal) {
-      pays = co_await delta_->append(part);
-      frames_->clear();
-    }
+  const bool is_compared = co_await blobs_.on_worker(work);
+  if (!is_compared) co_return std::nullopt;
+  co_return std::move(*frame);
+}
+
+asio::awaitable<void> FileIntake::write(std::shared_ptr<const Bytes> block, Bytes frame) {
+  co_await end_write();
+  if (blobs_.is_over()) co_return;
+  whole_->begin_write(std::move(block));
+  frame_ = std::move(frame);
+}
+
+asio::awaitable<void> FileIntake::end_write() {
+  co_await blobs_.end_write(whole_.get());
+  auto frame = std::exchange(frame_, std::nullopt);
+  if (blobs_.is_over() || !delta_ || !frame) co_return;
+  const auto steps = whole_->last_steps();
+  DeltaRecord{*std::move(frame), {steps.begin(), steps.end()}}.append_to(records_);
+  const std::uint64_t done = whole_->written().size;
+  bool pays = may_delta_pay(delta_->written().size + records_.size(), done, base_->size());
+  if (pays && (records_.size() >= delta_block_bytes || done == base_->size())) {
+    const content::BodyPart part = content::BodyPart::of(records_);
+    pays = co_await delta_->append(part);
+    records_.clear();
   }
   if (!pays) delta_.reset();
-  co_return is_equal;
 }
 
 asio::awaitable<void> FileIntake::catch_up() {
   whole_ = blobs_.create();
-  const auto block = std::make_shared<Bytes>();
   for (std::uint64_t at = 0; at < done_ && !blobs_.is_over(); at += delta_block_bytes) {
+    const auto block = std::make_shared<Bytes>();
     const std::function<bool()> read = [block, base = base_, at,
                                         checksum = checksums_->at(at / delta_block_bytes)] {
       block->resize(delta_block_bytes);
@@ -51,21 +63,23 @@ asio::awaitable<void> FileIntake::catch_up() {
       blobs_.fail(
           "the cached copy of the previous version is damaged; run `waggle verify`, and publish "
           "again");
-    co_await blobs_.append(whole_.get(), *block);
+    co_await write(block, {});
   }
 }
 
 asio::awaitable<void> FileIntake::add(std::shared_ptr<const Bytes> block) {
-  bool is_equal = false;
-  if (delta_) is_equal = co_await compare(block);
-  if (!whole_ && !is_equal && !blobs_.is_over()) co_await catch_up();
-  if (whole_) co_await blobs_.append(whole_.get(), *block);
+  std::optional<Bytes> frame;
+  if (delta_) frame = co_await compare(block);
+  if (!frame) delta_.reset();
+  if (!whole_ && (!frame || !frame->empty()) && !blobs_.is_over()) co_await catch_up();
+  if (whole_) co_await write(block, std::move(frame).value_or(Bytes()));
   done_ += block->size();
 }
 
 asio::awaitable<mirror::TreeBlob> FileIntake::finish() {
   mirror::TreeBlob blob{{base_digest_, done_}};
   if (!whole_) co_return blob;
+  co_await end_write();
   blob.whole = co_await blobs_.commit(whole_.get());
   if (delta_) {
     blob.delta = co_await blobs_.commit(delta_.get());
@@ -79,23 +93,26 @@ asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs, mirror::TreeBl
   const cache::BlobHandle delta = co_await blobs->open(blob.delta.digest, blob.delta.size);
   if (!base || !delta || blobs->is_over()) co_return false;
   const auto whole = blobs->create();
-  const auto block = std::make_shared<Bytes>();
-  const auto position = std::make_shared<std::uint64_t>(0);
-  for (std::uint64_t at = 0; at < blob.whole.size && !blobs->is_over(); at += delta_block_bytes) {
-    const std::function<bool()> work = [base, delta, block, position, at] {
+  const auto read_next = [delta,
+                          position = std::make_shared<std::uint64_t>(0)](MutableByteView out) {
+    return delta->read(std::exchange(*position, *position + out.size()), out).has_value();
+  };
+  const auto steps = std::make_shared<std::vector<Midstate>>();
+  for (std::uint64_t at = 0; at < blob.whole.size; at += delta_block_bytes) {
+    const auto block = std::make_shared<Bytes>();
+    const std::function<bool()> work = [base, read_next, block, steps, at] {
       block->resize(std::min<std::uint64_t>(delta_block_bytes, base->size() - at));
-      Bytes frame(delta_length_bytes);
-      if (!delta->read(*position, frame) || load_le<std::uint32_t>(frame) > delta_frame_bytes_max)
-        return false;
-      frame.resize(load_le<std::uint32_t>(frame));
-      *position += delta_length_bytes + frame.size();
-      return delta->read(*position - frame.size(), frame) && base->read(at, *block) &&
-             apply_delta(frame, *block);
+      auto record = DeltaRecord::decode(read_next, block->size());
+      if (!record) return false;
+      *steps = std::move(record->steps);
+      return base->read(at, *block) && apply_delta(record->frame, *block);
     };
     const bool is_applied = co_await blobs->on_worker(work);
-    if (!is_applied) co_return false;
-    co_await blobs->append(whole.get(), *block);
+    co_await blobs->end_write(whole.get());
+    if (!is_applied || blobs->is_over()) co_return false;
+    whole->begin_write(block, *steps);
   }
+  co_await blobs->end_write(whole.get());
   if (blobs->is_over() || whole->written() != blob.whole) co_return false;
   co_await blobs->commit(whole.get());
   co_return true;

@@ -17,8 +17,12 @@ class FileIntake {
   boost::asio::awaitable<mirror::TreeBlob> finish();
 
  private:
-  /// @return whether the block equals the base's
-  boost::asio::awaitable<bool> compare(std::shared_ptr<const Bytes> block);
+  /// @return its frame; nullopt if the base cannot be read
+  boost::asio::awaitable<std::optional<Bytes>> compare(std::shared_ptr<const Bytes> block);
+  /// Returns when the write has begun.
+  boost::asio::awaitable<void> write(std::shared_ptr<const Bytes> block, Bytes frame);
+  /// Waits for that write, and adds its record to the delta.
+  boost::asio::awaitable<void> end_write();
   /// Writes the blocks that were equal.
   boost::asio::awaitable<void> catch_up();
 
@@ -27,7 +31,8 @@ class FileIntake {
   Digest base_digest_;
   std::shared_ptr<WholeBlob> whole_;
   std::shared_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;
-  std::shared_ptr<Bytes> frames_ = std::make_shared<Bytes>();  ///< not in delta_ yet
+  std::optional<Bytes> frame_;  ///< of the block that is being written
+  Bytes records_;               ///< not in delta_ yet
   /// Of the equal blocks, so that a base that changes before catch_up() is noticed.
   std::shared_ptr<std::vector<std::uint64_t>> checksums_ =
       std::make_shared<std::vector<std::uint64_t>>();

@@ -58,12 +58,10 @@ std::shared_ptr<WholeBlob> PublicationBlobs::create() {
           }};
 }
 
-asio::awaitable<void> PublicationBlobs::append(WholeBlob* blob, ByteView bytes) {
+asio::awaitable<void> PublicationBlobs::end_write(WholeBlob* blob) {
   if (is_over()) co_return;
-  const content::BodyPart part = content::BodyPart::of(bytes);
-  const bool is_written = co_await blob->append(part);
-  if (!is_written && !is_over())
-    progress_.fail({}, deps_.job.why_not_kept(blob->written().size + bytes.size()));
+  const bool is_written = co_await blob->end_write();
+  if (!is_written && !is_over()) fail(deps_.job.why_not_kept(blob->written().size + limits::MiB));
 }
 
 asio::awaitable<content::Piece> PublicationBlobs::commit(WholeBlob* blob) {
@@ -80,8 +78,11 @@ asio::awaitable<content::Piece> PublicationBlobs::commit(WholeBlob* blob) {
 }
 
 asio::awaitable<content::Piece> PublicationBlobs::store(ByteView bytes) {
-  const auto blob = is_over() ? nullptr : create();
-  co_await append(blob.get(), bytes);
+  if (is_over()) co_return content::Piece();
+  const auto blob = create();
+  const content::BodyPart part = content::BodyPart::of(bytes);
+  const bool is_written = co_await blob->append(part);
+  if (!is_written && !is_over()) fail(deps_.job.why_not_kept(bytes.size()));
   co_return co_await commit(blob.get());
 }
 
@@ -102,6 +103,18 @@ asio::awaitable<std::string> PublicationBlobs::fetch(content::Piece blob) {
     co_return deps_.job.why_not_kept(blob.size);
   }
   co_return "no live node has all of this version; start or resume the node that published it, or publish it again";
+}
+
+asio::awaitable<cache::BlobHandle> PublicationBlobs::fetch_again(content::Piece blob,
+                                                                 cache::BlobHandle damaged) {
+  if (is_over()) co_return nullptr;
+  if (damaged) deps_.local.report_corrupt(blob.digest, *damaged);
+  progress_.take_back(blob.size);
+  const std::string problem = co_await fetch(blob);
+  if (!problem.empty()) fail(problem);
+  const cache::BlobHandle file = co_await open(blob.digest, blob.size);
+  if (!file) fail("a file was lost from the cache meanwhile; run the command again");
+  co_return file;
 }
 
 asio::awaitable<cache::BlobHandle> PublicationBlobs::open(Digest digest, std::uint64_t size) {

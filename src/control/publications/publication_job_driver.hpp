@@ -60,11 +60,14 @@ class PublicationBlobs {
   void adopt(const Digest& digest);
 
   [[nodiscard]] std::shared_ptr<WholeBlob> create();
-  boost::asio::awaitable<void> append(WholeBlob* blob, ByteView bytes);
+  boost::asio::awaitable<void> end_write(WholeBlob* blob);
   boost::asio::awaitable<content::Piece> commit(WholeBlob* blob);
   boost::asio::awaitable<content::Piece> store(ByteView bytes);
   /// Brings a blob from its holders, and counts its bytes. @return the problem, or empty
   boost::asio::awaitable<std::string> fetch(content::Piece blob);
+  /// Replaces a damaged or lost copy, and opens it. Null if the job has failed.
+  boost::asio::awaitable<cache::BlobHandle> fetch_again(content::Piece blob,
+                                                        cache::BlobHandle damaged);
   /// Null unless it is here with this size.
   boost::asio::awaitable<cache::BlobHandle> open(Digest digest, std::uint64_t size);
   /// Null if it cannot be had.

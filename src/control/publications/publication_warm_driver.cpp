@@ -2,6 +2,8 @@
 #include "base/io/async_driver.hpp"
 #include "control/publications/delta_files_driver.hpp"
 #include "control/publications/draft.hpp"
+#include "control/publications/local_versions.hpp"
+#include "control/publications/publication_copy_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/content_name.hpp"
 
@@ -29,10 +31,12 @@ class PublicationWarm final : public CacheJob,
   void cancel() override {
     blobs_.cancel();
     builder_.cancel();
+    if (copy_) copy_->cancel();
   }
   bool stop(const std::string& problem) override {
     if (!builder_.stop(problem)) return false;
     blobs_.interrupt();
+    if (copy_) copy_->interrupt();
     return true;
   }
 
@@ -57,6 +61,10 @@ class PublicationWarm final : public CacheJob,
     if (!is_over()) co_await fetch_all();
     if (is_over()) blobs_.interrupt();
     while (worker_count_ > 0) co_await sleep_for(publication_poll_period);
+    if (!is_over() && copy_target_) {
+      copy_ = std::make_unique<PublicationCopy>(blobs_, manifest_);
+      co_await copy_->run(*copy_target_, publication_);
+    }
     if (!is_over()) add_snapshot();
     co_await builder_.finish();
   }
@@ -70,12 +78,15 @@ class PublicationWarm final : public CacheJob,
     publication_ = *found;
     if (!may_read(publication_)) return blobs_.fail(publication_.refusal() + ", and is not public");
     if (!deps_.job.store.is_available(found->manifest.digest)) fall_back();
-    const auto is_of_other_owner = [this](const Snapshot& snapshot) {
-      return snapshot.pin.name == request_.name.name &&
-             Publication::of(snapshot).value_or(publication_).owner != publication_.owner;
+    const auto is_of_other_owner = [this](const LocalVersions::Version& version) {
+      return version.publication.owner != publication_.owner;
     };
-    if (deps_.job.snapshots.newest(is_of_other_owner))
+    if (std::ranges::any_of(versions().all(), is_of_other_owner))
       progress_->warn("its owner has changed; " + publication_.refusal());
+  }
+
+  [[nodiscard]] LocalVersions versions() const {
+    return {deps_.job.snapshots.all(), request_.name.name};
   }
 
   [[nodiscard]] bool may_read(const Publication& publication) const {
@@ -93,17 +104,13 @@ class PublicationWarm final : public CacheJob,
   bool fall_back() {
     const Publication wanted = publication_;
     mirror::PublicationName taken{request_.name.name};
-    for (const auto& [id, snapshot] : deps_.job.snapshots.all()) {
-      const auto other = mirror::is_named_by(request_.name, snapshot->pin.name, snapshot->version)
-                             ? Publication::of(*snapshot)
-                             : std::nullopt;
-      if (!other || other->owner != wanted.owner || !may_read(*other) ||
-          !snapshot->selection.empty() ||
-          (!taken.version.empty() && other->sequence <= publication_.sequence) ||
-          !deps_.job.snapshots.state_of(*snapshot).is_complete)
+    for (const auto& [other, snapshot] : versions().of_owner(wanted.owner)) {
+      if (!mirror::is_named_by(request_.name, snapshot->pin.name, snapshot->version) ||
+          !may_read(other) || !deps_.job.snapshots.state_of(*snapshot).is_complete)
         continue;
-      publication_ = *other;
+      publication_ = other;
       taken.version = snapshot->version;
+      break;
     }
     if (taken.version.empty()) return false;
     // The same version may have been published again, with other times or rights.
@@ -119,8 +126,14 @@ class PublicationWarm final : public CacheJob,
   asio::awaitable<void> follow_draft() {
     co_await blobs_.set_publication(publication_);
     Draft draft(deps_.job.lookups, request_.command.draft);
+    std::uint64_t missing_bytes = 0;
     for (TimePoint heard = steady_now(); !is_over();) {
-      while (const auto blob = draft.take_blob()) want(*blob);
+      while (const auto blob = is_over() ? std::nullopt : draft.take_blob()) {
+        if (!blobs_.is_here(blob->whole.digest)) missing_bytes += blob->whole.size;
+        co_await builder_.wait_until_evictable(missing_bytes);
+        want(*blob);
+      }
+      if (is_over()) break;
       if (const auto result = draft.result()) {
         publication_ = Publication::decode(*result).value_or(Publication());
         if (publication_.manifest.size == 0) blobs_.fail("the publication has failed");
@@ -230,11 +243,14 @@ class PublicationWarm final : public CacheJob,
   PublicationDeps deps_;
   PublicationRequest request_;
   std::shared_ptr<JobProgress> progress_;
+  /// Taken from the options, because the builder must hold all blobs until they are copied.
+  std::optional<WarmDirectory> copy_target_ = std::exchange(request_.options.to, std::nullopt);
   SnapshotBuilder builder_{deps_.job, request_.options, progress_};
   PublicationBlobs blobs_{deps_, request_.name.name, builder_, *progress_};
   Publication publication_;
   std::shared_ptr<const mirror::TreeManifest> manifest_;
   Snapshot snapshot_;
+  std::unique_ptr<PublicationCopy> copy_;
   std::set<Digest> wanted_;
   std::deque<mirror::TreeBlob> queue_;
   std::size_t worker_count_ = 0;

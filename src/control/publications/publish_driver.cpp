@@ -4,6 +4,7 @@
 #include "control/publications/delta.hpp"
 #include "control/publications/delta_files_driver.hpp"
 #include "control/publications/draft.hpp"
+#include "control/publications/local_versions.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 
 #include <algorithm>
@@ -107,24 +108,17 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
       blobs_.fail("the list of files exceeds the limit of 128 MiB; publish an archive");
   }
 
-  /// This node's versions of the name, newest first.
-  [[nodiscard]] std::vector<std::pair<Publication, SnapshotPtr>> versions() const {
-    std::vector<std::pair<Publication, SnapshotPtr>> found;
-    for (const auto& [id, snapshot] : deps_.job.snapshots.all()) {
-      const auto other =
-          snapshot->pin.name == request_.name.name ? Publication::of(*snapshot) : std::nullopt;
-      if (other && other->owner == publication_.owner) found.emplace_back(*other, snapshot);
-    }
-    std::ranges::sort(found, std::greater(), [](const auto& one) { return one.first.sequence; });
-    return found;
+  [[nodiscard]] LocalVersions versions() const {
+    return {deps_.job.snapshots.all(), request_.name.name};
   }
 
   /// Bundles and deltas tell of the previous version, so a public one takes none from a private
   /// one.
   asio::awaitable<void> find_previous() {
-    const auto earlier = versions();
-    if (earlier.empty() || (publication_.is_public && !earlier.front().first.is_public)) co_return;
-    previous_ = co_await blobs_.read_manifest(earlier.front().first.manifest);
+    const auto earlier = versions().of_owner(publication_.owner);
+    if (earlier.empty() || (publication_.is_public && !earlier.front().publication.is_public))
+      co_return;
+    previous_ = co_await blobs_.read_manifest(earlier.front().publication.manifest);
     if (!previous_) co_return;
     std::set<std::size_t> bundles;
     for (const TreeEntry& entry : previous_->entries) {
@@ -152,15 +146,8 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
                : nullptr;
   }
 
-  /// The pins that a new version with this root ends.
-  [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& root) const {
-    std::set<Digest> kept{root};
-    for (const auto& [other, snapshot] : versions()) {
-      if (kept.size() < upload_.keep) kept.insert(snapshot->pin.root);
-    }
-    return [kept, name = request_.name.name](const cache::ImagePin& pin) {
-      return pin.name == name && !kept.contains(pin.root);
-    };
+  [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version) const {
+    return versions().outdated_by(version, publication_.owner, upload_.keep);
   }
 
   asio::awaitable<void> reserve() {

@@ -123,7 +123,7 @@ SnapshotRoutes::Answer SnapshotRoutes::show_reports(const ops::ApiRequest* reque
       request->access != ops::ApiRequest::Access::admin && deps_.config.ops.expose != "all";
   co_return ops::api_json(names_view(answers, [&](const NameRow& row) {
     const bool is_hidden = (hides_secrets && row.is_secret) || request->redact.hides_name(row.name);
-    if (is_hidden && !deps_.jobs.may_read(request->caller, row.name)) return false;
+    if (is_hidden && !deps_.jobs.may_read(request->caller, row.name, row.version)) return false;
     return !wanted || mirror::is_named_by(*wanted, row.name, row.version) ||
            (row.name.starts_with("s3://") && mirror::shown_name(*wanted).starts_with(row.name));
   }));

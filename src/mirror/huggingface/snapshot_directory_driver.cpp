@@ -33,13 +33,6 @@ constexpr std::uint64_t writeback_bytes = 8 * limits::MiB;
 constexpr std::size_t staged_name_bytes_max = 200;
 constexpr const char* staged_tree = "tree";
 
-ModelError file_error(const std::string& action, const std::string& path, int number = errno) {
-  const std::string why = number == ENOTDIR || number == ELOOP
-                              ? "a file or symbolic link is where a directory must be; move it away"
-                              : std::generic_category().message(number);
-  return {"cannot " + action + " " + quote_name(path) + ": " + why};
-}
-
 std::string staged_key(const ModelFile& file) {
   return sha256_of(as_bytes(file.hash + " " + file.path)).hex();
 }
@@ -70,6 +63,13 @@ void remove_staged(int parent, const char* name) {
 }
 
 }  // namespace
+
+ModelError file_error(const std::string& action, const std::string& path, int number) {
+  const std::string why = number == ENOTDIR || number == ELOOP
+                              ? "a file or symbolic link is where a directory must be; move it away"
+                              : std::generic_category().message(number);
+  return {"cannot " + action + " " + quote_name(path) + ": " + why};
+}
 
 Descriptor open_directory_of(int root, const std::string& path, const SnapshotOptions* creates) {
   Descriptor directory(::fcntl(root, F_DUPFD_CLOEXEC, 0));

@@ -10,6 +10,7 @@
 #include "base/io/descriptor_driver.hpp"
 #include "mirror/huggingface/model_listing.hpp"
 
+#include <cerrno>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -32,6 +33,10 @@ struct SnapshotOptions {
   /// Writers with different names do not wait for each other.
   std::string staging_name = ".waggle-partial";
 };
+
+/// "cannot ACTION PATH: CAUSE"
+[[nodiscard]] ModelError file_error(const std::string& action, const std::string& path,
+                                    int number = errno);
 
 /// Opens the directory in which `path` lies below `root`, following no link; errno tells why not.
 /// @param creates  how missing directories are made; nullptr: they are not

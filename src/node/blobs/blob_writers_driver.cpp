@@ -66,6 +66,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
             return done(mirror::MirrorError::not_stored);
           }
           written_ = {file_->blob->hash().finish(), file_->blob->hash().length()};
+          last_steps_ = file_->blob->last_steps();
           descriptor_ = file_->blob->file().descriptor();
           done({});
         },
@@ -76,14 +77,19 @@ class CacheWriters::Writer final : public content::BlobWriter {
     if (!has_room) return report(false);
     has_begun_ = true;
     auto job = [committers = owner_.payload_.committers(), &store = owner_.store_, file = file_,
-                block = std::move(block), report = std::move(report)] {
-      const bool is_written = file->append(store, *block);
+                block = std::move(block), hints = std::exchange(hints_, {}),
+                report = std::move(report)] {
+      const bool is_written = file->append(store, *block, hints);
       if (!is_written || !file->blob->needs_write_back()) return report(is_written);
       post_task(committers, [file, report] { report(file->blob->write_back().has_value()); });
     };
     post_task(owner_.payload_.workers(), std::move(job));
   }
 
+  void expect_steps(std::span<const Midstate> hints) override {
+    hints_.assign(hints.begin(), hints.end());
+  }
+  [[nodiscard]] std::span<const Midstate> last_steps() const override { return last_steps_; }
   [[nodiscard]] int descriptor() const override { return descriptor_; }
   [[nodiscard]] content::Piece written() const override { return written_; }
 
@@ -116,14 +122,14 @@ class CacheWriters::Writer final : public content::BlobWriter {
       const std::lock_guard lock(observer_mutex);
       observer = nullptr;
     }
-    bool append(cache::StoreDriver& store, ByteView bytes) {
+    bool append(cache::StoreDriver& store, ByteView bytes, std::span<const Midstate> hints) {
       if (!blob) {
         auto begun = store.begin_new();
         if (!begun) return false;
         blob = *std::move(begun);
       }
       if (const std::lock_guard lock(observer_mutex); observer) observer(bytes);
-      return blob->append(bytes).has_value();
+      return blob->append(bytes, hints).has_value();
     }
   };
 
@@ -132,6 +138,8 @@ class CacheWriters::Writer final : public content::BlobWriter {
   cache::CopyKind kind_;
   std::shared_ptr<OpenFile> file_ = std::make_shared<OpenFile>();
   content::Piece written_{sha256_of({}), 0};
+  std::vector<Midstate> hints_;
+  std::vector<Midstate> last_steps_;
   int descriptor_ = -1;
   std::uint64_t uncommitted_bytes_ = 0;
   std::uint64_t segment_bytes_ = 0;

@@ -1,12 +1,12 @@
 """`waggle publish`: trees, versions, deltas and failures."""
 
-import hashlib
 import os
 import pathlib
 import random
 import signal
 import time
 
+from harness.buckets.replicas import replica_path
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import IS_SOAK
 from harness.image import MIB
@@ -24,6 +24,11 @@ NAME = "waggle://team/model"
 
 def peer_bytes(node):
     return node.metrics().total("waggle_bytes_total", source="peer")
+
+
+def damage(node, content):
+    with open(replica_path(node, content), "r+b") as file:
+        file.write(b"damaged")
 
 
 def mounted(context, node, name=NAME):
@@ -69,9 +74,8 @@ def _(context):
                         {"weights": weights, "same": os.urandom(2 * MIB), "late": bytes(3 * MIB + 1),
                                                         **{f"small/{number}": os.urandom(50_000) for number in range(40)}})
     run(nodes[0], "publish", source, NAME, "--nodes", "n[2-3]")
-    digest, before = hashlib.sha256(weights).hexdigest(), peer_bytes(nodes[1])
-    with open(f"{nodes[2].config['node']['data_dir']}/blobs/sha256/{digest[:2]}/{digest}", "r+b") as file:
-        file.write(b"damaged")
+    before = peer_bytes(nodes[1])
+    damage(nodes[2], weights)
     change_values(f"{source}/weights", 0.02)
     run(nodes[0], "publish", source, NAME)
     run(nodes[0], "publish", write_tree(source, {"small/7": b"new", "late": bytes(3 * MIB) + b"!"}), NAME, "--all")
@@ -102,6 +106,29 @@ def _(context):
     run(first, "rm", NAME, "--all")
     run(second, "warm", NAME, status=1)
     wait_for(lambda: not any(cached(node) or volumes(node) for node in (first, second)), 20, "nothing is left")
+
+
+@case("a selection of files is no version for --keep, and its pin lasts as long as its version's")
+def _(context):
+    _, _, (node,) = start_with_model(context)
+    versions = []
+    for number in range(4):
+        source = write_tree(context.scratch.dir("source"), {"a": os.urandom(MIB), "b": bytes([number])})
+        versions.append(run_json(node, "publish", source, NAME, "--keep", "3")["version"])
+        run(node, "warm", NAME, "--include", "b", "--pin")
+    pinned = [row["version"] for row in run_json(node, "ls", "--names")["content"] if row["pinned"]]
+    expect_equal(sorted(pinned), sorted(2 * versions[1:]), "the pins")
+
+
+@case("a node with a full cache takes a publication right after its restart")
+def _(context):
+    _, _, (first, second) = start_with_model(context, 2)
+    second.change_config({"cache": {"max_bytes": "16MiB"}})
+    for _ in range(2):
+        source = write_tree(context.scratch.dir("source"), {"a": os.urandom(10 * MIB)})
+        restart([first, second])
+        run(first, "publish", source, NAME, "--all")
+    expect_equal(mounted(context, second), describe_tree(source), "the version")
 
 
 @case("a node that joins after the publisher has left finds the name, and rm frees a name whose tree has another")

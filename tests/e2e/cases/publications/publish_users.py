@@ -11,6 +11,8 @@ from harness.operations.commands import restart, run
 from harness.operations.csi_client import OK, CsiDriver
 from harness.operations.trees import User, describe_tree, open_to_users, write_tree
 
+from .publish import damage
+
 NAME = "waggle://alice/model"
 
 
@@ -49,9 +51,40 @@ def _(context):
     expect_equal(describe_tree(f"{bob.home}/copy"), describe_tree(source), "a public version")
     expect_equal(driver.publish(target, {"source": NAME}), (OK, ""), "a pod")
     bob.run(nodes[1], "get", f"{NAME}@{private}", status=1)
+    for user, count in ((alice, 2), (bob, 1)):
+        listed = {row["version"] for row in user.json(nodes[0], "ls", "--names")["content"] if row["version"]}
+        expect_equal((len(listed), private in listed), (count, user is alice), f"the versions that {user.uid} sees")
     bob.run(nodes[0], "rm", NAME, status=1)
     alice.run(nodes[1], "umount", "mount")
     alice.run(nodes[0], "rm", NAME)
+
+
+@case("warm --to copies a tree for its readers only, follows no link, and replaces a damaged cached file")
+def _(context):
+    root, outside = context.scratch.dir("copies"), context.scratch.dir("outside")
+    _, (first, second), alice, bob = start_with_users(context, 2, {"cluster": {"warm_directories": [root]}})
+    large = os.urandom(MIB)
+    source = write_tree(context.scratch.dir("source"), {"bin/run": b"#!/bin/sh\n", "large": large, "empty": b"", "z": b"z"})
+    os.chmod(f"{source}/bin/run", 0o755)
+    os.mkdir(f"{source}/void")
+    os.symlink("bin/run", f"{source}/link")
+    alice.run(first, "publish", source, NAME)
+
+    def expect_copy(directory, readers):
+        run(first, "warm", NAME, "--nodes", second.name, "--to", directory)
+        expect_equal((describe_tree(directory), os.listdir(outside)), (describe_tree(source), []), "the files")
+        for name in ("large", "bin/run"):
+            expect_equal([user for user in (alice, bob) if user.execute("cat", f"{directory}/{name}").returncode == 0],
+                         readers, f"the readers of {name}")
+
+    os.chmod(root, 0o755)
+    os.symlink(outside, f"{root}/bin")
+    expect("symbolic link" in run(second, "warm", NAME, "--to", f"{root}/bin", status=1).stderr, "a link as the target")
+    expect_copy(root, [alice])
+    damage(second, large)
+    expect_copy(f"{root}/new/private", [alice])
+    alice.run(first, "publish", source, NAME, "--public")
+    expect_copy(f"{root}/new/public", [alice, bob])
 
 
 @case("a user has a quota and its own rights to files, and cannot act as an operator")

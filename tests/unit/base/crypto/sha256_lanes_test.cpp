@@ -1,6 +1,7 @@
 // SHA-256 of several pieces at once: FIPS 180's own example, and OpenSSL on the same bytes.
 #include "base/crypto/sha256_lanes.hpp"
 
+#include "base/crypto/sha256_steps.hpp"
 #include "base/prng.hpp"
 
 #include <doctest/doctest.h>
@@ -22,6 +23,30 @@ TEST_SUITE("base/sha256_lanes") {
         CHECK(to_hex(lane.state.bytes) ==
               "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
       }
+    }
+  }
+
+  TEST_CASE("hints never change a hash: not the right ones, those of other bytes, or too few") {
+    constexpr std::size_t count = 21;
+    Bytes bytes(count * sha256_step_bytes + 100);
+    const auto states_of = [](ByteView all) {
+      std::vector<Midstate> states;
+      for (Sha256 hash; states.size() < count; states.push_back(hash.midstate()))
+        hash.update(all.subspan(hash.length(), sha256_step_bytes));
+      return states;
+    };
+    const auto check = [&](std::span<const Midstate> hints, std::size_t begin) {
+      Sha256 hash;
+      hash.update(ByteView(bytes).first(begin));
+      CHECK((sha256_in_steps(hash, ByteView(bytes).subspan(begin), hints) == states_of(bytes)));
+      CHECK(hash.finish() == sha256_of(bytes));
+    };
+    for (const std::size_t step : {0U, 7U, 15U, 16U, 20U}) {
+      const std::vector<Midstate> hints = states_of(bytes);
+      check(hints, step % 2);
+      check(std::span(hints).first(step), 0);
+      bytes[step * sha256_step_bytes] = std::byte{1};
+      check(hints, 0);
     }
   }
 

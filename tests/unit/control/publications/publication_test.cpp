@@ -63,9 +63,7 @@ TEST_SUITE("control/publications") {
       Bytes block = base;
       for (auto count = prng.below(round % 2 == 0 ? 4 : 5000); count > 0; --count)
         block[prng.below(block.size())] = static_cast<std::byte>(prng.below(256));
-      Bytes delta;
-      node::append_delta(base, block, delta);
-      REQUIRE(node::apply_delta(ByteView(delta).subspan(node::delta_length_bytes), base));
+      REQUIRE(node::apply_delta(node::delta_frame(base, block), base));
       REQUIRE(as_text(base) == as_text(block));
     }
   }

@@ -1,7 +1,9 @@
-// Seeded histories of the cores behind mounts: JobTable, VolumeTable, PinTable and Inventory. The
-// test plays their drivers, the origins and the kernel, and keeps its own model of what must hold.
+// Seeded histories of the cores behind mounts: JobTable, VolumeTable, PinTable, LocalVersions and
+// Inventory. The test plays their drivers, the origins and the kernel, and keeps its own model of
+// what must hold.
 #include "base/prng.hpp"
 #include "control/jobs/job_table.hpp"
+#include "control/publications/local_versions.hpp"
 #include "control/snapshots/volume_table.hpp"
 #include "node/store/inventory.hpp"
 
@@ -23,6 +25,8 @@ cache::SliceTable::Parts halves_of(const Digest& file) {
           {sha256_of(as_bytes(file.hex() + "1")), life_file_bytes / 2}};
 }
 
+std::uint32_t life_owner_of(const std::string& name) { return name.ends_with("/a") ? 1001 : 1002; }
+
 /// Versions of a name have three files, and share some of them.
 SnapshotPtr life_snapshot(const std::string& name, std::uint64_t version) {
   Snapshot snapshot{{sha256_of(as_bytes(name)), name}, std::to_string(version)};
@@ -30,6 +34,10 @@ SnapshotPtr life_snapshot(const std::string& name, std::uint64_t version) {
     const std::string path = std::to_string(file);
     snapshot.files.push_back(
         {path, life_file_bytes, sha256_of(as_bytes(name + path + std::to_string(version / file)))});
+  }
+  if (name.starts_with("waggle:")) {
+    snapshot.pin.root = snapshot.files.front().digest;
+    snapshot.version = snapshot.pin.root.to_string();
   }
   return std::make_shared<const Snapshot>(std::move(snapshot));
 }
@@ -93,8 +101,10 @@ class VolumeLife {
     const std::uint64_t choice = prng_.below(40);
     if (choice < 8)
       start({.verb = "mount", .what = name, .mount = directory, .replace = choice < 6});
-    if (choice / 3 == 3) start({.verb = "warm", .what = name, .pin = choice > 9});
+    const bool is_publication = name.starts_with("waggle:");
+    if (choice / 3 == 3) start({.verb = "warm", .what = name, .pin = choice > 9 && !is_publication});
     if (choice / 6 == 2) ++versions_[name];
+    if (choice / 6 == 2 && is_publication) start({.verb = "publish", .what = name, .pin = true});
     if (choice / 2 == 9) unmount(directory, choice == 18);
     if (choice == 20) remove(name);
     if (choice == 21) absent_origin_ = absent_origin_.empty() ? name : "";
@@ -130,7 +140,7 @@ class VolumeLife {
   [[nodiscard]] std::size_t eviction_count() const { return eviction_count_; }
 
  private:
-  static constexpr std::array names{"hf:a/b", "registry/a:v1", "s3://b/a/"};
+  static constexpr std::array names{"hf:a/b", "registry/a:v1", "s3://b/a/", "waggle://a", "waggle://b"};
   struct Shown {
     std::string volume;
     SnapshotPtr reported;
@@ -175,8 +185,11 @@ class VolumeLife {
   }
 
   void finish(JobId id, const ops::NodeCommand& command, const SnapshotPtr& snapshot) {
-    if (command.pin && daemon_->jobs.may_set(id, command.what, snapshot->version))
+    if (command.verb == "publish") {
+      publish(*snapshot, 1 + prng_.below(3));
+    } else if (command.pin && daemon_->jobs.may_set(id, command.what, snapshot->version)) {
       set_pin(command.what, snapshot);
+    }
     const bool may_mount = command.replace
                                ? daemon_->jobs.may_set(id, command.mount, snapshot->id())
                                : !shown_.contains(command.mount);
@@ -184,16 +197,38 @@ class VolumeLife {
     end(id);
   }
 
+  /// The publication that ends last is the newest.
+  void publish(const Snapshot& read, std::size_t keep) {
+    const std::string& name = read.pin.name;
+    const auto snapshot = std::make_shared<Snapshot>(read);
+    snapshot->names[name] = Publication{{read.pin.root, life_file_bytes}, ++sequence_, life_owner_of(name)}.encode();
+    std::map<std::string, SnapshotPtr> listed;
+    for (const auto& [other, versions] : pinned_) {
+      for (const SnapshotPtr& version : versions) listed[version->id()] = version;
+    }
+    pins_.remove(LocalVersions(listed, name).outdated_by(snapshot->pin.root, life_owner_of(name), keep));
+    for (const Digest& blob : snapshot->blobs()) pins_.add(snapshot->pin, blob);
+    std::vector<SnapshotPtr>& kept = pinned_[name];
+    std::erase_if(kept, [&](const SnapshotPtr& version) { return version->version == read.version; });
+    kept.insert(kept.begin(), snapshot);
+    kept.resize(std::min(kept.size(), keep));
+    apply_pins();
+  }
+
+  void apply_pins() {
+    for (const Digest& blob : pins_.take_changed())
+      daemon_->inventory.set_pinned(blob, pins_.is_pinned(blob));
+  }
+
   /// A pin of objects names their segments.
   void set_pin(const std::string& name, const SnapshotPtr& snapshot) {
     pins_.remove([&name](const cache::ImagePin& pin) { return pin.name == name; });
-    pinned_[name] = snapshot;
+    pinned_[name].assign(snapshot ? 1 : 0, snapshot);
     for (const Digest& blob : snapshot ? snapshot->blobs() : std::vector<Digest>()) {
       for (const auto& [half, size] : halves_of(blob))
         pins_.add(snapshot->pin, name.starts_with("s3:") ? half : blob);
     }
-    for (const Digest& blob : pins_.take_changed())
-      daemon_->inventory.set_pinned(blob, pins_.is_pinned(blob));
+    apply_pins();
   }
 
   void mount(JobId id, const ops::NodeCommand& command, const SnapshotPtr& snapshot) {
@@ -280,7 +315,7 @@ class VolumeLife {
       if (!snapshot) return;
       for (const SnapshotEntry& file : snapshot->files) needed.insert(file.digest);
     };
-    for (const auto& [name, snapshot] : pinned_) add(snapshot);
+    for (const auto& [name, versions] : pinned_) std::ranges::for_each(versions, add);
     for (const auto& [id, work] : daemon_->work) add(work.snapshot);
     for (const auto& [id, volume] : daemon_->volumes.all()) add(volume.snapshots.front());
     REQUIRE_MESSAGE(!needed.contains(blob), "a file in use is deleted");
@@ -313,10 +348,11 @@ class VolumeLife {
   cache::PinTable pins_;
   std::unique_ptr<LifeDaemon> daemon_;
   std::map<std::string, std::uint64_t> versions_;
-  std::map<std::string, SnapshotPtr> pinned_;
+  std::map<std::string, std::vector<SnapshotPtr>> pinned_;  ///< by name; newest first
   std::map<std::string, Shown> shown_;  ///< by directory
   Shown container_;
   std::string absent_origin_;
+  std::uint64_t sequence_ = 0;
   std::size_t volume_count_ = 0;
   std::size_t eviction_count_ = 0;
   bool is_removing_ = false;

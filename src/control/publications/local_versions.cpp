@@ -1,0 +1,48 @@
+// The pin of a selection lasts as long as that of its version.
+#include "control/publications/local_versions.hpp"
+
+#include "base/assert.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace waggle::node {
+
+LocalVersions::LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots, std::string name)
+    : name_(std::move(name)) {
+  for (const auto& [id, snapshot] : snapshots) {
+    if (snapshot->pin.name != name_) continue;
+    if (const auto publication = Publication::of(*snapshot))
+      versions_.push_back({*publication, snapshot});
+  }
+  std::ranges::sort(versions_, std::greater(),
+                    [](const Version& one) { return one.publication.sequence; });
+}
+
+std::vector<LocalVersions::Version> LocalVersions::of_owner(std::uint32_t owner) const {
+  std::vector<Version> found = versions_;
+  std::erase_if(found, [owner](const Version& one) {
+    // A pattern that matches all files selects the version's own manifest.
+    return one.publication.owner != owner ||
+           one.snapshot->files.front().digest != one.publication.manifest.digest;
+  });
+  return found;
+}
+
+cache::PinTable::Filter LocalVersions::outdated_by(const Digest& version, std::uint32_t owner,
+                                                   std::size_t keep) const {
+  WAGGLE_ASSERT(keep > 0);
+  std::set<std::string> kept{version.to_string()};
+  for (const Version& earlier : of_owner(owner)) {
+    if (kept.size() < keep) kept.insert(earlier.snapshot->version);
+  }
+  std::set<Digest> roots{version};
+  for (const Version& one : versions_) {
+    if (kept.contains(one.snapshot->version)) roots.insert(one.snapshot->pin.root);
+  }
+  return [roots, name = name_](const cache::ImagePin& pin) {
+    return pin.name == name && !roots.contains(pin.root);
+  };
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,35 @@
+// The versions of one publication that a node has, and which of them stay pinned. A core.
+#pragma once
+
+#include "control/publications/publication.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace waggle::node {
+
+class LocalVersions {
+ public:
+  struct Version {
+    Publication publication;
+    SnapshotPtr snapshot;
+  };
+
+  LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots, std::string name);
+
+  /// Newest first, with selections of files and those of former owners.
+  [[nodiscard]] const std::vector<Version>& all() const { return versions_; }
+  /// Newest first, without selections.
+  [[nodiscard]] std::vector<Version> of_owner(std::uint32_t owner) const;
+  /// The pins that end when the owner publishes this version.
+  /// @param keep  how many versions stay, with the new one
+  [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version, std::uint32_t owner,
+                                                    std::size_t keep) const;
+
+ private:
+  std::string name_;
+  std::vector<Version> versions_;
+};
+
+}  // namespace waggle::node

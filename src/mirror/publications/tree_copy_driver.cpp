@@ -1,0 +1,123 @@
+// Every entry has the rights, because the target may exist and be open to all.
+#include "mirror/publications/tree_copy_driver.hpp"
+
+#include "base/crypto/sha256.hpp"
+#include "base/io/user_ids_driver.hpp"
+#include "mirror/huggingface/file_hasher_driver.hpp"
+#include "mirror/huggingface/snapshot_directory_driver.hpp"
+
+#include <fcntl.h>
+#include <sodium.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+
+namespace waggle::mirror {
+
+TreeCopy::TreeCopy(std::string shown, Options options)
+    : shown_(std::move(shown)),
+      options_(std::move(options)),
+      staged_(".waggle-" + std::to_string(randombytes_random())) {}
+
+ModelResult<TreeCopy> TreeCopy::open(const std::string& root, const std::string& relative,
+                                     Options options) {
+  const std::filesystem::path path = std::filesystem::path(root) / relative;
+  TreeCopy copy(relative.empty() ? root : path.string(), std::move(options));
+  copy.target_.reset(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (copy.target_.is_open() && !relative.empty()) {
+    SnapshotOptions parents;
+    parents.is_world_readable = true;
+    const Descriptor parent = open_directory_of(copy.target_.get(), relative, &parents);
+    if (!parent.is_open() ||
+        (!copy.make_directory(parent.get(), path.filename()) && errno != EEXIST))
+      return file_error("create", copy.shown_);
+    copy.target_ = open_directory_of(parent.get(), path.filename().string() + "/", nullptr);
+  }
+  if (!copy.target_.is_open()) return file_error("open", copy.shown_);
+  return copy;
+}
+
+ModelResult<void> TreeCopy::add(const TreeEntry& entry, int source, std::uint64_t offset) const {
+  const std::string name = std::filesystem::path(entry.path).filename();
+  const std::string shown = shown_ + "/" + entry.path;
+  const Descriptor directory = open_directory_of(target_.get(), entry.path, nullptr);
+  if (!directory.is_open()) return file_error("write", shown);
+  const int parent = directory.get();
+  if (entry.kind == TreeEntry::Kind::directory) {
+    if (open_directory_of(parent, name + "/", nullptr).is_open()) return {};
+    ::unlinkat(parent, name.c_str(), 0);
+    // Another copy into the same target may have made it just now.
+    if (make_directory(parent, name) || errno == EEXIST) return {};
+    return file_error("create", shown);
+  }
+  const bool is_staged = entry.is_file()
+                             ? stage_file(entry, parent, source, offset)
+                             : ::symlinkat(entry.target.c_str(), parent, staged_.c_str()) == 0;
+  if (is_staged && ::renameat(parent, staged_.c_str(), parent, name.c_str()) == 0) return {};
+  const int number = errno;
+  ::unlinkat(parent, staged_.c_str(), 0);
+  ModelError problem = file_error("write", shown, number);
+  if (number == EISDIR)
+    problem.message += "; this version has a file there, so remove the directory";
+  problem.is_corrupt = number == EBADMSG;
+  if (problem.is_corrupt)
+    problem.message = "the cached copy of " + quote_name(entry.path) + " is damaged";
+  return problem;
+}
+
+ModelResult<void> TreeCopy::sync() const {
+  if (::syncfs(target_.get()) != 0) return file_error("write", shown_);
+  return {};
+}
+
+bool TreeCopy::set_rights(int descriptor, mode_t allowed) const {
+  if (options_.reader && *options_.reader != 0 && *options_.reader != ::geteuid())
+    return admit_only("/proc/self/fd/" + std::to_string(descriptor), *options_.reader) &&
+           ::fchmod(descriptor, 0750U & allowed) == 0;
+  return !options_.ignores_umask || ::fchmod(descriptor, options_.mode & allowed) == 0;
+}
+
+bool TreeCopy::make_directory(int parent, const std::string& name) const {
+  if (::mkdirat(parent, name.c_str(), options_.mode) != 0) return false;
+  const Descriptor made = open_directory_of(parent, name + "/", nullptr);
+  return made.is_open() && set_rights(made.get(), 0777);
+}
+
+bool TreeCopy::stage_file(const TreeEntry& entry, int parent, int source,
+                          std::uint64_t offset) const {
+  const mode_t allowed = entry.kind == TreeEntry::Kind::executable ? 0777 : 0666;
+  Descriptor out(::openat(parent, staged_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
+                          options_.mode & allowed));
+  if (!out.is_open() || !set_rights(out.get(), allowed)) return false;
+  auto at = static_cast<off_t>(offset);
+  for (std::uint64_t left = entry.size; left > 0;) {
+    const ssize_t count =
+        ::sendfile(out.get(), source, &at, std::min<std::uint64_t>(left, 16 * limits::MiB));
+    if (count < 0) return false;
+    left -= static_cast<std::uint64_t>(count);
+    if (count > 0 && options_.goes_on(static_cast<std::uint64_t>(count))) continue;
+    errno = count > 0 ? EINTR : EBADMSG;
+    return false;
+  }
+  if (entry.size > 0 && entry.digest != Digest() && !verify(entry, out.get())) return false;
+  const std::array<timespec, 2> times{
+      {{0, UTIME_OMIT}, {static_cast<time_t>(entry.modified_seconds), 0}}};
+  ::futimens(out.get(), times.data());
+  return ::close(out.release()) == 0;
+}
+
+bool TreeCopy::verify(const TreeEntry& entry, int file) const {
+  Sha256 hash;
+  const auto read = read_pieces(
+      file, [this] { return !options_.goes_on(0); },
+      [&hash](ByteView piece) {
+        hash.update(piece);
+        return true;
+      });
+  if (read && hash.finish() == entry.digest) return true;
+  errno = read ? EBADMSG : read.error().value();
+  return false;
+}
+
+}  // namespace waggle::mirror
