@@ -1,5 +1,5 @@
-// The input is tried as a manifest, a record or frame of a delta, a publication's value and name, and a host
-// list.
+// The input is tried as a manifest, a record or frame of a delta, a publication's value and name,
+// and a host list.
 #include "base/host_list.hpp"
 #include "control/publications/delta.hpp"
 #include "control/publications/publication.hpp"
@@ -74,8 +74,11 @@ std::vector<Bytes> seeds() {
   Bytes delta;
   const node::DeltaRecord record{node::delta_frame(Bytes(changed.size()), changed), {Midstate()}};
   record.append_to(delta);
-  return {bytes_of(manifest.encode()), record.frame, delta,
-          bytes_of("0000000000000001 7 public"), bytes_of("waggle://a/b@0123456789ab"),
+  return {bytes_of(manifest.encode()),
+          record.frame,
+          delta,
+          bytes_of("0000000000000001 7 public"),
+          bytes_of("waggle://a/b@0123456789ab"),
           bytes_of("r[1-2]n[01,10-11]")};
 }
 

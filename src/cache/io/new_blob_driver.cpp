@@ -10,17 +10,32 @@ namespace waggle::cache {
 
 NewBlob::~NewBlob() { static_cast<void>(file_.ops().unlink(path_)); }
 
-Result<void> NewBlob::append(ByteView bytes, std::span<const Midstate> hints) {
+Result<void> NewBlob::append(ByteView bytes) {
+  const auto written = write(bytes);
+  if (written) add_to_hash(bytes, {});
+  return written;
+}
+
+Result<void> NewBlob::write(ByteView bytes) {
+  if (bytes.size() > limits::blob_bytes_max - size_) return CacheError::invalid;
+  if (const auto written = file_.pwrite(bytes, size_); !written) return written;
+  write_back_.add(size_, bytes.size());
+  size_ += bytes.size();
+  return {};
+}
+
+void NewBlob::add_to_hash(ByteView bytes, std::span<const Midstate> hints) {
   static_assert(limits::chunk_bytes_min % sha256_step_bytes == 0);
-  if (bytes.size() > limits::blob_bytes_max - hash_.length()) return CacheError::invalid;
-  if (const auto written = file_.pwrite(bytes, hash_.length()); !written) return written;
-  write_back_.add(hash_.length(), bytes.size());
   std::uint64_t step = hash_.length() / sha256_step_bytes;
   last_steps_ = sha256_in_steps(hash_, bytes, hints);
   for (const Midstate& state : last_steps_) {
     if (++step * sha256_step_bytes % limits::chunk_bytes_min == 0) states_.push_back(state);
   }
-  return {};
+}
+
+Result<void> NewBlob::sync() const {
+  if (size_ != hash_.length()) return CacheError::io;
+  return write_back_.sync(file_);
 }
 
 MidstateList NewBlob::proof() const {

@@ -21,14 +21,18 @@ class NewBlob {
   NewBlob& operator=(const NewBlob&) = delete;
 
   /// Errors: invalid (beyond limits::blob_bytes_max), disk_full, io.
+  Result<void> append(ByteView bytes);
+  /// The two halves of append(), which two threads may run at once.
+  Result<void> write(ByteView bytes);
   /// @param hints  see sha256_in_steps()
-  Result<void> append(ByteView bytes, std::span<const Midstate> hints = {});
-  /// What sha256_in_steps() returned in the last append().
+  void add_to_hash(ByteView bytes, std::span<const Midstate> hints);
+  /// What sha256_in_steps() has returned for the last bytes.
   [[nodiscard]] const std::vector<Midstate>& last_steps() const { return last_steps_; }
-  /// As WriteBack::is_due(), run() and sync().
+  /// As WriteBack::is_due() and run().
   [[nodiscard]] bool needs_write_back() const { return write_back_.is_due(); }
   Result<void> write_back() { return write_back_.run(file_); }
-  Result<void> sync() const { return write_back_.sync(file_); }
+  /// As WriteBack::sync(). Also fails if bytes were hashed but not written.
+  Result<void> sync() const;
   /// Digest, size and midstates of the bytes so far.
   [[nodiscard]] MidstateList proof() const;
 
@@ -40,6 +44,7 @@ class NewBlob {
   File file_;
   std::string path_;
   WriteBack write_back_;
+  std::uint64_t size_ = 0;
   Sha256 hash_;
   /// After each limits::chunk_bytes_min, because the chunk size depends on the final size.
   std::vector<Midstate> states_;

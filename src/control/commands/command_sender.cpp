@@ -12,7 +12,7 @@ CommandSender::CommandSender(TimePoint now, const Identity& identity, std::uint6
     : identity_(identity), id_(id), parameters_(std::move(parameters)), next_burst_(now) {
   for (const NodeId& node : nodes) {
     nodes_.try_emplace(node);
-    due_.emplace_back(now, node);
+    due_.emplace(now, node);
   }
 }
 
@@ -23,6 +23,10 @@ void CommandSender::handle(const NodeId& from, const CommandMessage& message) {
   if (message.kind == CommandMessage::Kind::report) {
     node.progress = message.progress;
     node.unanswered = 0;
+    const auto seconds_left = node.progress.seconds_left();
+    if (seconds_left && *seconds_left <= 1 &&
+        due_.erase({node.asked_at + query_interval, from}) > 0)
+      due_.emplace(node.asked_at + final_query_interval, from);
   } else if (node.progress.state == ops::CommandState::waiting) {
     node.run = message.challenge.run;
     CommandMessage order{CommandMessage::Kind::order, id_, message.challenge, parameters_};
@@ -35,15 +39,15 @@ void CommandSender::handle(const NodeId& from, const CommandMessage& message) {
 
 void CommandSender::handle_timeout(TimePoint now) {
   if (now < next_burst_) return;
-  while (!due_.empty() && due_.front().first <= now && sends_.size() < burst_queries_max) {
-    const NodeId to = due_.front().second;
-    due_.pop_front();
+  while (!due_.empty() && due_.begin()->first <= now && sends_.size() < burst_queries_max) {
+    const NodeId to = due_.extract(due_.begin()).value().second;
     Receiver& node = nodes_.at(to);
     if (node.unanswered++ == unanswered_queries_max)
       give_up(to, "the node does not answer; run `waggle doctor` on it");
     if (node.progress.has_ended()) continue;
     sends_.push_back({to, {CommandMessage::Kind::query, id_}});
-    due_.emplace_back(now + query_interval, to);
+    node.asked_at = now;
+    due_.emplace(now + query_interval, to);
     next_burst_ = now + burst_interval;
   }
 }
@@ -60,7 +64,7 @@ std::optional<CommandSend> CommandSender::poll_send() { return take_front(sends_
 
 std::optional<TimePoint> CommandSender::poll_timeout() const {
   if (due_.empty()) return std::nullopt;
-  return std::max(due_.front().first, next_burst_);
+  return std::max(due_.begin()->first, next_burst_);
 }
 
 }  // namespace waggle::node

@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -25,6 +26,8 @@ struct CommandSend {
 class CommandSender {
  public:
   static constexpr Duration query_interval = std::chrono::milliseconds(250);
+  /// After a report of a second or less to go, so that the end is seen soon.
+  static constexpr Duration final_query_interval = std::chrono::milliseconds(25);
   /// A node that gives no report for so many queries in a row is unreachable.
   static constexpr std::size_t unanswered_queries_max = 120;
   /// Queries to a large cluster are paced, so that the answers do not overflow the socket.
@@ -56,13 +59,14 @@ class CommandSender {
     ops::CommandProgress progress;
     std::uint64_t run = 0;  ///< for which the last order was signed
     std::size_t unanswered = 0;
+    TimePoint asked_at{};
   };
 
   const Identity& identity_;
   std::uint64_t id_;
   ops::Parameters parameters_;
   std::map<NodeId, Receiver> nodes_;
-  std::deque<std::pair<TimePoint, NodeId>> due_;  ///< the next queries, earliest first
+  std::set<std::pair<TimePoint, NodeId>> due_;  ///< the next queries, earliest first
   TimePoint next_burst_;
   std::deque<CommandSend> sends_;
 };

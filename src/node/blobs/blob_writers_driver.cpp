@@ -7,6 +7,7 @@
 #include "node/blobs/payload_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
+#include <atomic>
 #include <mutex>
 #include <utility>
 
@@ -76,12 +77,10 @@ class CacheWriters::Writer final : public content::BlobWriter {
     };
     if (!has_room) return report(false);
     has_begun_ = true;
-    auto job = [committers = owner_.payload_.committers(), &store = owner_.store_, file = file_,
-                block = std::move(block), hints = std::exchange(hints_, {}),
-                report = std::move(report)] {
-      const bool is_written = file->append(store, *block, hints);
-      if (!is_written || !file->blob->needs_write_back()) return report(is_written);
-      post_task(committers, [file, report] { report(file->blob->write_back().has_value()); });
+    auto job = [&payload = owner_.payload_, &store = owner_.store_,
+                write = std::make_shared<BlockWrite>(
+                    file_, std::move(block), std::exchange(hints_, {}), std::move(report))] {
+      write->run(store, payload);
     };
     post_task(owner_.payload_.workers(), std::move(job));
   }
@@ -122,15 +121,59 @@ class CacheWriters::Writer final : public content::BlobWriter {
       const std::lock_guard lock(observer_mutex);
       observer = nullptr;
     }
-    bool append(cache::StoreDriver& store, ByteView bytes, std::span<const Midstate> hints) {
-      if (!blob) {
-        auto begun = store.begin_new();
-        if (!begun) return false;
-        blob = *std::move(begun);
-      }
-      if (const std::lock_guard lock(observer_mutex); observer) observer(bytes);
-      return blob->append(bytes, hints).has_value();
+    bool open(cache::StoreDriver& store) {
+      if (blob) return true;
+      auto begun = store.begin_new();
+      if (begun) blob = *std::move(begun);
+      return blob != nullptr;
     }
+    bool write(ByteView bytes) {
+      if (const std::lock_guard lock(observer_mutex); observer) observer(bytes);
+      return blob->write(bytes).has_value();
+    }
+  };
+
+  /// A large block is hashed on a second thread while it is written.
+  class BlockWrite : public std::enable_shared_from_this<BlockWrite> {
+   public:
+    BlockWrite(std::shared_ptr<OpenFile> file, std::shared_ptr<const Bytes> block,
+               std::vector<Midstate> hints, std::function<void(bool)> report)
+        : file_(std::move(file)),
+          block_(std::move(block)),
+          hints_(std::move(hints)),
+          report_(std::move(report)) {}
+
+    void run(cache::StoreDriver& store, PayloadDriver& payload) {
+      if (!file_->open(store)) return report_(false);
+      const auto self = shared_from_this();
+      if (block_->size() >= limits::MiB) {
+        post_task(payload.calculators(), [self] { self->hash(); });
+      } else {
+        hash();
+      }
+      is_written_ = file_->write(*block_);
+      if (!is_written_ || !file_->blob->needs_write_back()) return end_half();
+      post_task(payload.committers(), [self] {
+        self->is_written_ = self->file_->blob->write_back().has_value();
+        self->end_half();
+      });
+    }
+
+   private:
+    void hash() {
+      file_->blob->add_to_hash(*block_, hints_);
+      end_half();
+    }
+    void end_half() {
+      if (--open_halves_ == 0) report_(is_written_);
+    }
+
+    std::shared_ptr<OpenFile> file_;
+    std::shared_ptr<const Bytes> block_;
+    std::vector<Midstate> hints_;
+    std::function<void(bool)> report_;
+    bool is_written_ = false;
+    std::atomic<int> open_halves_ = 2;
   };
 
   CacheWriters& owner_;

@@ -69,6 +69,18 @@ TEST_SUITE("cache/write_back") {
     CHECK_FALSE(large.write_back.sync(large.file));
   }
 
+  TEST_CASE("a new blob with bytes that were hashed but not written is not committed") {
+    CountingDisk disk;
+    const testing::TemporaryDirectory directory;
+    const auto store = must_open(directory.path, disk);
+    const auto blob = store->begin_new().value();
+    REQUIRE(blob->append(as_bytes("a")));
+    blob->add_to_hash(as_bytes("b"), {});
+    CHECK_FALSE(store->commit_new(*blob));
+    REQUIRE(blob->write(as_bytes("b")));
+    CHECK(store->commit_new(*blob));
+  }
+
   TEST_CASE("chunks and appended bytes count towards write-back") {
     CountingDisk disk;
     const testing::TemporaryDirectory directory;

@@ -102,7 +102,8 @@ class VolumeLife {
     if (choice < 8)
       start({.verb = "mount", .what = name, .mount = directory, .replace = choice < 6});
     const bool is_publication = name.starts_with("waggle:");
-    if (choice / 3 == 3) start({.verb = "warm", .what = name, .pin = choice > 9 && !is_publication});
+    if (choice / 3 == 3)
+      start({.verb = "warm", .what = name, .pin = choice > 9 && !is_publication});
     if (choice / 6 == 2) ++versions_[name];
     if (choice / 6 == 2 && is_publication) start({.verb = "publish", .what = name, .pin = true});
     if (choice / 2 == 9) unmount(directory, choice == 18);
@@ -140,7 +141,8 @@ class VolumeLife {
   [[nodiscard]] std::size_t eviction_count() const { return eviction_count_; }
 
  private:
-  static constexpr std::array names{"hf:a/b", "registry/a:v1", "s3://b/a/", "waggle://a", "waggle://b"};
+  static constexpr std::array names{"hf:a/b", "registry/a:v1", "s3://b/a/", "waggle://a",
+                                    "waggle://b"};
   struct Shown {
     std::string volume;
     SnapshotPtr reported;
@@ -201,15 +203,18 @@ class VolumeLife {
   void publish(const Snapshot& read, std::size_t keep) {
     const std::string& name = read.pin.name;
     const auto snapshot = std::make_shared<Snapshot>(read);
-    snapshot->names[name] = Publication{{read.pin.root, life_file_bytes}, ++sequence_, life_owner_of(name)}.encode();
+    snapshot->names[name] =
+        Publication{{read.pin.root, life_file_bytes}, ++sequence_, life_owner_of(name)}.encode();
     std::map<std::string, SnapshotPtr> listed;
     for (const auto& [other, versions] : pinned_) {
       for (const SnapshotPtr& version : versions) listed[version->id()] = version;
     }
-    pins_.remove(LocalVersions(listed, name).outdated_by(snapshot->pin.root, life_owner_of(name), keep));
+    pins_.remove(
+        LocalVersions(listed, name).outdated_by(snapshot->pin.root, life_owner_of(name), keep));
     for (const Digest& blob : snapshot->blobs()) pins_.add(snapshot->pin, blob);
     std::vector<SnapshotPtr>& kept = pinned_[name];
-    std::erase_if(kept, [&](const SnapshotPtr& version) { return version->version == read.version; });
+    std::erase_if(kept,
+                  [&](const SnapshotPtr& version) { return version->version == read.version; });
     kept.insert(kept.begin(), snapshot);
     kept.resize(std::min(kept.size(), keep));
     apply_pins();
@@ -349,7 +354,7 @@ class VolumeLife {
   std::unique_ptr<LifeDaemon> daemon_;
   std::map<std::string, std::uint64_t> versions_;
   std::map<std::string, std::vector<SnapshotPtr>> pinned_;  ///< by name; newest first
-  std::map<std::string, Shown> shown_;  ///< by directory
+  std::map<std::string, Shown> shown_;                      ///< by directory
   Shown container_;
   std::string absent_origin_;
   std::uint64_t sequence_ = 0;
