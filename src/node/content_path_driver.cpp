@@ -190,8 +190,6 @@ void ContentPath::open_names() {
 
 Activity& ContentPath::activity() const { return activity_->activity(); }
 
-std::uint64_t ContentPath::uncommitted_bytes() const { return writers_->uncommitted_bytes(); }
-
 content::BlobWriters& ContentPath::writers() { return *writers_; }
 
 void ContentPath::recover_records() {

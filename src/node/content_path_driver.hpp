@@ -76,8 +76,6 @@ class ContentPath {
   [[nodiscard]] StateWriter& state_writer() { return writer_; }
   [[nodiscard]] LocalBlobs& local_blobs() { return *local_; }
   [[nodiscard]] content::BlobWriters& writers();
-  /// Of all writers; the catalog does not count them.
-  [[nodiscard]] std::uint64_t uncommitted_bytes() const;
   [[nodiscard]] Activity& activity() const;
   [[nodiscard]] ActivityDriver& activity_driver() { return *activity_; }
   [[nodiscard]] std::size_t worker_count() const;

@@ -31,9 +31,8 @@ namespace waggle {
   return peer.uid;
 }
 
-/// Sets an ACL that admits only the owner and this user. The mode's group bits are then the user's.
-/// @return false, with errno set
-[[nodiscard]] inline bool admit_only(const std::string& directory, std::uint32_t uid) {
+/// An ACL that admits only the owner and this user.
+[[nodiscard]] inline Bytes acl_admitting(std::uint32_t uid) {
   Bytes acl;
   append_le<std::uint32_t>(acl, POSIX_ACL_XATTR_VERSION);
   const auto add = [&acl, uid](std::uint16_t tag, std::uint16_t rights) {
@@ -46,7 +45,20 @@ namespace waggle {
   add(ACL_GROUP_OBJ, 0);
   add(ACL_MASK, ACL_READ | ACL_EXECUTE);
   add(ACL_OTHER, 0);
-  return ::setxattr(directory.c_str(), "system.posix_acl_access", acl.data(), acl.size(), 0) == 0;
+  return acl;
+}
+
+/// Sets that ACL. The mode's group bits are then the user's. @return false, with errno set
+[[nodiscard]] inline bool admit_only(const std::string& path, std::uint32_t uid) {
+  const Bytes acl = acl_admitting(uid);
+  return ::setxattr(path.c_str(), "system.posix_acl_access", acl.data(), acl.size(), 0) == 0;
+}
+
+[[nodiscard]] inline bool admits_only(int directory, std::uint32_t uid) {
+  const Bytes wanted = acl_admitting(uid);
+  Bytes acl(wanted.size());
+  return ::fgetxattr(directory, "system.posix_acl_access", acl.data(), acl.size()) > 0 &&
+         acl == wanted;
 }
 
 }  // namespace waggle

@@ -179,7 +179,7 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
       ->required();
   warm->add_flag("--pin", cache.pin, "protect the content from eviction until `waggle unpin`");
   add_path(*warm, "--to", cache.to,
-           "also write the model or the objects to this directory, within cluster.warm_directories")
+           "also write the files to this directory, within cluster.warm_directories")
       ->check(empty_value_problem);
   auto* mount = add_path(*warm, "--mount", cache.mount,
                          "also mount the files on this directory, within cluster.warm_directories")

@@ -29,6 +29,7 @@ ModelResult<void> copy_tree(const LocalTree& source, const std::string& director
     return mirror::file_error("create", directory);
   const auto copy = mirror::TreeCopy::open(directory, "", how);
   if (!copy) return copy.error();
+  if (const auto checked = copy->check(source.outline().entries); !checked) return checked.error();
   for (const TreeEntry& entry : source.outline().entries) {
     const auto file = entry.is_file() ? source.open(entry) : ModelResult<Descriptor>();
     if (!file) return file.error();

@@ -82,6 +82,8 @@ void CacheJobs::start(Duration scrub_period) {
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
   if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
   core_.inventory().disk_free(core_.now(), store_.free_bytes());
+  store_.watch().on_measured(
+      [this](std::uint64_t bytes) { core_.inventory().disk_measured(bytes); });
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
   if (!snapshots_.all().empty() || !pins_.table().images().empty())
     spawn(executor_, share_names_when_ready());
@@ -103,7 +105,7 @@ void CacheJobs::upkeep() {
     named_.observe_images();
     snapshots_.upkeep(mounts_.table().snapshot_ids());
   }
-  core_.inventory().disk_free(core_.now(), store_.free_bytes());
+  core_.inventory().upkeep(core_.now());
   core_.pump();
 }
 

@@ -65,8 +65,7 @@ void when_removable(const boost::asio::any_io_executor& executor, CacheJobs& cac
   spawn(executor, cache.wait_until_removable(), std::move(remove));
 }
 
-std::string why_not_kept(CoreLoop& core, const ContentPath& content, const Config& config,
-                         std::uint64_t size) {
+std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t size) {
   const Inventory& inventory = core.inventory();
   const cache::Catalog& catalog = inventory.catalog();
   const std::string start = "downloaded but not cached: ";
@@ -74,7 +73,7 @@ std::string why_not_kept(CoreLoop& core, const ContentPath& content, const Confi
   if (!inventory.disk().is_writable())
     return start + "this node's disk is " + std::string(to_text(inventory.disk().state));
   const std::uint64_t needed =
-      size + catalog.overhead_of(size) + catalog.reserved() + content.uncommitted_bytes();
+      size + catalog.overhead_of(size) + catalog.reserved() + inventory.uncommitted_bytes();
   if (needed > inventory.quota_room_bytes()) return start + full_cache_problem(catalog, size);
   if (needed > inventory.disk_room_bytes())
     return start + "the disk would have less than cache.min_free left; free some space";
@@ -123,9 +122,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             cache.mounts(),
             table_,
             [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
-            [&core, &content, &config](std::uint64_t size) {
-              return why_not_kept(core, content, config, size);
-            },
+            [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
             [&content](const content::Place& place, const Digest& digest) {
               return content.provenance().of(digest).has(place);
             }},
@@ -400,7 +397,7 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
                           entry.progress);
   }
   if (command.verb == "unpin") {
-    unpin_matching(deps_, pins_named(subject), entry.progress);
+    unpin_matching(deps_, pins_named(subject, deps_.snapshots), entry.progress);
     return nullptr;
   }
   if (const auto* publication = std::get_if<mirror::PublicationName>(&subject))

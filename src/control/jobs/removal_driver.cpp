@@ -3,7 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
-#include "control/publications/publication.hpp"
+#include "control/publications/local_versions.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/named_content_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -52,9 +52,10 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (bytes > 0) forget_packed_snapshots(objects->to_string());
     }
     add_loose_blobs();
+    const auto pins = pins_named(request_.name, deps_.snapshots);
     const bool had_snapshot =
         take_snapshots([this](const Snapshot& snapshot) { return is_meant(snapshot); });
-    auto released = remove_pins(deps_.pins, pins_named(request_.name));
+    auto released = remove_pins(deps_.pins, pins);
     const bool has_found = had_snapshot || released;
     if (released) blobs_.merge(*released);
     if (!has_found && request_.find_blobs && blobs_.empty()) {
@@ -200,7 +201,9 @@ std::shared_ptr<CacheJob> make_removal(const JobDeps& deps, NamedContent& named,
   return std::make_shared<Removal>(deps, named, std::move(request), std::move(progress));
 }
 
-cache::PinTable::Filter pins_named(mirror::ContentName name) {
+cache::PinTable::Filter pins_named(mirror::ContentName name, const Snapshots& snapshots) {
+  if (const auto* publication = std::get_if<mirror::PublicationName>(&name))
+    return LocalVersions(snapshots.all(), publication->name).pins_of(publication->version);
   return [name = std::move(name)](const cache::ImagePin& pin) {
     return mirror::is_named_by(name, pin.name, version_of_pin(pin));
   };

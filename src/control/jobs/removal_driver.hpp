@@ -30,6 +30,7 @@ struct RemovalRequest {
                                                      std::shared_ptr<JobProgress> progress);
 
 /// The pins that `name` means.
-[[nodiscard]] cache::PinTable::Filter pins_named(mirror::ContentName name);
+[[nodiscard]] cache::PinTable::Filter pins_named(mirror::ContentName name,
+                                                 const Snapshots& snapshots);
 
 }  // namespace waggle::node

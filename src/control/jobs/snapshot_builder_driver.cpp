@@ -157,8 +157,9 @@ SnapshotPtr SnapshotBuilder::seal(Snapshot snapshot) const {
   return std::make_shared<const Snapshot>(std::move(snapshot));
 }
 
-void SnapshotBuilder::add(SnapshotPtr snapshot, cache::PinTable::Filter replaced) {
-  made_.push_back({std::move(snapshot), std::move(replaced)});
+void SnapshotBuilder::add(SnapshotPtr snapshot, cache::PinTable::Filter replaced,
+                          std::optional<cache::ImagePin> second_pin) {
+  made_.push_back({std::move(snapshot), std::move(replaced), std::move(second_pin)});
 }
 
 void SnapshotBuilder::check_order() {
@@ -167,8 +168,9 @@ void SnapshotBuilder::check_order() {
   for (const Made& made : made_) {
     const Snapshot& snapshot = *made.snapshot;
     versions += snapshot.version;
-    if (options_.pin && !deps_.table.may_set(options_.job, snapshot.pin.name + snapshot.selection,
-                                             snapshot.version))
+    if (options_.pin && !made.second_pin &&
+        !deps_.table.may_set(options_.job, snapshot.pin.name + snapshot.selection,
+                             snapshot.version))
       return progress_->fail({}, "a later command has pinned another version, which stays");
   }
   if (options_.mount && options_.mount->replaces &&
@@ -218,6 +220,7 @@ bool SnapshotBuilder::pin() {
     deps_.pins.change([&](cache::PinTable& table) {
       table.remove([&](const cache::ImagePin& pin) { return pin == own || made.replaced(pin); });
       for (const Digest& blob : made.snapshot->blobs()) table.add(own, blob);
+      if (made.second_pin) table.add(*made.second_pin, made.snapshot->files.front().digest);
     });
     deps_.snapshots.note_pinned(*made.snapshot);
   }

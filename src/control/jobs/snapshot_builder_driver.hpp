@@ -75,7 +75,9 @@ class SnapshotBuilder {
   /// Completes a new snapshot's selection and time.
   [[nodiscard]] SnapshotPtr seal(Snapshot snapshot) const;
   /// @param replaced  the pins that a new pin takes the place of
-  void add(SnapshotPtr snapshot, cache::PinTable::Filter replaced);
+  /// @param second_pin  is put on the first file, together with the snapshot's own
+  void add(SnapshotPtr snapshot, cache::PinTable::Filter replaced,
+           std::optional<cache::ImagePin> second_pin = std::nullopt);
   /// Ends the job. Its snapshots are ignored if it has failed.
   boost::asio::awaitable<void> finish();
   /// See CacheJob::stop.
@@ -86,6 +88,7 @@ class SnapshotBuilder {
   struct Made {
     SnapshotPtr snapshot;
     cache::PinTable::Filter replaced;
+    std::optional<cache::ImagePin> second_pin;
     bool needs_pin = false;
   };
 

@@ -50,6 +50,7 @@ asio::awaitable<void> FileIntake::end_write() {
 }
 
 asio::awaitable<void> FileIntake::catch_up() {
+  on_difference_();
   whole_ = blobs_.create();
   for (std::uint64_t at = 0; at < done_ && !blobs_.is_over(); at += delta_block_bytes) {
     const auto block = std::make_shared<Bytes>();
@@ -73,6 +74,7 @@ asio::awaitable<void> FileIntake::add(std::shared_ptr<const Bytes> block) {
   if (!frame) delta_.reset();
   if (!whole_ && (!frame || !frame->empty()) && !blobs_.is_over()) co_await catch_up();
   if (whole_) co_await write(block, std::move(frame).value_or(Bytes()));
+  if (!delta_) base_.reset();  // an evicted file takes space while it is open
   done_ += block->size();
 }
 
@@ -108,12 +110,13 @@ asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs, mirror::TreeBl
       return base->read(at, *block) && apply_delta(record->frame, *block);
     };
     const bool is_applied = co_await blobs->on_worker(work);
-    co_await blobs->end_write(whole.get());
-    if (!is_applied || blobs->is_over()) co_return false;
+    if (blobs->is_over()) co_return false;
+    const bool is_written = co_await whole->end_write();
+    if (!is_applied || !is_written || blobs->is_over()) co_return false;
     whole->begin_write(block, *steps);
   }
-  co_await blobs->end_write(whole.get());
-  if (blobs->is_over() || whole->written() != blob.whole) co_return false;
+  const bool is_written = co_await whole->end_write();
+  if (!is_written || blobs->is_over() || whole->written() != blob.whole) co_return false;
   co_await blobs->commit(whole.get());
   co_return true;
 }

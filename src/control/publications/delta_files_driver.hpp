@@ -9,8 +9,13 @@ namespace waggle::node {
 class FileIntake {
  public:
   /// @param blobs  must outlive the object  @param base  null, or a file of the same size
-  FileIntake(PublicationBlobs& blobs, cache::BlobHandle base, const Digest& base_digest)
-      : blobs_(blobs), base_(std::move(base)), base_digest_(base_digest) {}
+  /// @param on_difference  runs before the first write
+  FileIntake(PublicationBlobs& blobs, cache::BlobHandle base, const Digest& base_digest,
+             std::function<void()> on_difference)
+      : blobs_(blobs),
+        base_(std::move(base)),
+        base_digest_(base_digest),
+        on_difference_(std::move(on_difference)) {}
 
   /// @param block  of delta_block_bytes, except for the last
   boost::asio::awaitable<void> add(std::shared_ptr<const Bytes> block);
@@ -29,6 +34,7 @@ class FileIntake {
   PublicationBlobs& blobs_;
   cache::BlobHandle base_;
   Digest base_digest_;
+  std::function<void()> on_difference_;
   std::shared_ptr<WholeBlob> whole_;
   std::shared_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;
   std::optional<Bytes> frame_;  ///< of the block that is being written
@@ -40,7 +46,7 @@ class FileIntake {
 };
 
 /// Stores the blob from its base and its delta, which are here. False if the digest does not
-/// result.
+/// result, or there is no room beside the base.
 [[nodiscard]] boost::asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs,
                                                               mirror::TreeBlob blob);
 

@@ -30,7 +30,8 @@ std::vector<LocalVersions::Version> LocalVersions::of_owner(std::uint32_t owner)
 }
 
 cache::PinTable::Filter LocalVersions::outdated_by(const Digest& version, std::uint32_t owner,
-                                                   std::size_t keep) const {
+                                                   std::size_t keep,
+                                                   const cache::PinTable& pins) const {
   WAGGLE_ASSERT(keep > 0);
   std::set<std::string> kept{version.to_string()};
   for (const Version& earlier : of_owner(owner)) {
@@ -38,10 +39,23 @@ cache::PinTable::Filter LocalVersions::outdated_by(const Digest& version, std::u
   }
   std::set<Digest> roots{version};
   for (const Version& one : versions_) {
-    if (kept.contains(one.snapshot->version)) roots.insert(one.snapshot->pin.root);
+    const bool is_fixed = pins.is_pinned(one.snapshot->files.front().digest) &&
+                          pins.contains(fixed_pin_of(*one.snapshot));
+    if (is_fixed || kept.contains(one.snapshot->version)) roots.insert(one.snapshot->pin.root);
   }
   return [roots, name = name_](const cache::ImagePin& pin) {
     return pin.name == name && !roots.contains(pin.root);
+  };
+}
+
+cache::PinTable::Filter LocalVersions::pins_of(const std::string& version) const {
+  std::set<Digest> roots;
+  for (const Version& one : versions_) {
+    if (one.snapshot->version.starts_with(version)) roots.insert(one.snapshot->pin.root);
+  }
+  return [roots, version, name = name_](const cache::ImagePin& pin) {
+    return std::string_view(pin.name).substr(0, pin.name.find('@')) == name &&
+           (roots.contains(pin.root) || pin.root.to_string().starts_with(version));
   };
 }
 

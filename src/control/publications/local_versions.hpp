@@ -9,6 +9,11 @@
 
 namespace waggle::node {
 
+/// A second pin of the snapshot's first file, which says that this very version was asked for.
+[[nodiscard]] inline cache::ImagePin fixed_pin_of(const Snapshot& snapshot) {
+  return {snapshot.pin.root, snapshot.pin.name + "@" + snapshot.version};
+}
+
 class LocalVersions {
  public:
   struct Version {
@@ -22,10 +27,13 @@ class LocalVersions {
   [[nodiscard]] const std::vector<Version>& all() const { return versions_; }
   /// Newest first, without selections.
   [[nodiscard]] std::vector<Version> of_owner(std::uint32_t owner) const;
-  /// The pins that end when the owner publishes this version.
-  /// @param keep  how many versions stay, with the new one
+  /// The pins that end when this version becomes the newest. Fixed pins stay.
+  /// @param keep  how many of the owner's versions stay, with the new one
   [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version, std::uint32_t owner,
-                                                    std::size_t keep) const;
+                                                    std::size_t keep,
+                                                    const cache::PinTable& pins) const;
+  /// All pins of the versions that begin so, with those of their selections.
+  [[nodiscard]] cache::PinTable::Filter pins_of(const std::string& version) const;
 
  private:
   std::string name_;

@@ -7,7 +7,8 @@ namespace waggle::node {
 
 namespace asio = boost::asio;
 
-asio::awaitable<void> PublicationCopy::run(WarmDirectory directory, Publication publication) {
+asio::awaitable<std::string> PublicationCopy::run(WarmDirectory directory,
+                                                  Publication publication) {
   Entries empty;
   std::vector<Entries> by_blob(manifest_->blobs.size());
   for (const mirror::TreeEntry& entry : manifest_->entries)
@@ -15,10 +16,14 @@ asio::awaitable<void> PublicationCopy::run(WarmDirectory directory, Publication 
   mirror::TreeCopy::Options options{publication.is_public ? 0755U : 0700U, true};
   if (!publication.is_public) options.reader = publication.owner;
   options.goes_on = [this](std::uint64_t /*bytes*/) { return !is_interrupted_; };
+  std::string warning;
   const auto open = [&]() -> mirror::ModelResult<void> {
     auto opened = mirror::TreeCopy::open(directory.root, directory.relative, options);
     if (!opened) return opened.error();
     copy_ = std::make_unique<mirror::TreeCopy>(std::move(*opened));
+    const auto checked = copy_->check(manifest_->entries);
+    if (!checked) return checked.error();
+    warning = *checked;
     return {};
   };
   const auto sync = [this] { return copy_->sync(); };
@@ -29,6 +34,7 @@ asio::awaitable<void> PublicationCopy::run(WarmDirectory directory, Publication 
     co_await copy_from(manifest_->blobs[i].whole, &by_blob[i]);
   if (goes_on()) co_await on_thread(sync);
   if (!outcome_) blobs_.fail(outcome_.error().message);
+  co_return warning;
 }
 
 asio::awaitable<void> PublicationCopy::copy_from(content::Piece blob, const Entries* entries) {

@@ -17,7 +17,8 @@ class PublicationCopy {
   PublicationCopy(PublicationBlobs& blobs, std::shared_ptr<const mirror::TreeManifest> manifest)
       : blobs_(blobs), manifest_(std::move(manifest)) {}
 
-  boost::asio::awaitable<void> run(WarmDirectory directory, Publication publication);
+  /// @return a warning, or empty
+  boost::asio::awaitable<std::string> run(WarmDirectory directory, Publication publication);
   void interrupt() { is_interrupted_ = true; }
   /// Also waits for the thread.
   void cancel();

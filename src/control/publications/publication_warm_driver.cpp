@@ -1,5 +1,6 @@
 // `waggle warm` and `mount` of a publication, which may still be a draft.
 #include "base/io/async_driver.hpp"
+#include "control/jobs/pins_driver.hpp"
 #include "control/publications/delta_files_driver.hpp"
 #include "control/publications/draft.hpp"
 #include "control/publications/local_versions.hpp"
@@ -63,7 +64,8 @@ class PublicationWarm final : public CacheJob,
     while (worker_count_ > 0) co_await sleep_for(publication_poll_period);
     if (!is_over() && copy_target_) {
       copy_ = std::make_unique<PublicationCopy>(blobs_, manifest_);
-      co_await copy_->run(*copy_target_, publication_);
+      const std::string warning = co_await copy_->run(*copy_target_, publication_);
+      if (!warning.empty()) progress_->warn(warning);
     }
     if (!is_over()) add_snapshot();
     co_await builder_.finish();
@@ -76,7 +78,10 @@ class PublicationWarm final : public CacheJob,
       return blobs_.fail("no node has it; `waggle ls --names --all` lists the publications");
     }
     publication_ = *found;
-    if (!may_read(publication_)) return blobs_.fail(publication_.refusal() + ", and is not public");
+    if (!may_read(publication_))
+      return blobs_.fail(publication_.refusal() + ", and " +
+                         (request_.name.version.empty() ? "its newest" : "this") +
+                         " version is not public");
     if (!deps_.job.store.is_available(found->manifest.digest)) fall_back();
     const auto is_of_other_owner = [this](const LocalVersions::Version& version) {
       return version.publication.owner != publication_.owner;
@@ -165,7 +170,7 @@ class PublicationWarm final : public CacheJob,
     if (!request_.options.selection().empty()) {
       manifest_ =
           std::make_shared<mirror::TreeManifest>(manifest_->select(request_.options.filter));
-      if (manifest_->file_count() == 0)
+      if (manifest_->entries.empty())
         blobs_.fail("no file matches; a pattern must match the whole path, as '*.json' does");
       const std::string text = manifest_->encode();
       shown = co_await blobs_.store(as_bytes(text));
@@ -235,9 +240,12 @@ class PublicationWarm final : public CacheJob,
     const bool is_pinned = made && deps_.job.snapshots.state_of(*made).is_pinned;
     if (!made || made->files != snapshot_.files || made->names != snapshot_.names)
       made = builder_.seal(std::move(snapshot_));
-    builder_.add(made,
-                 [name = moves_pin && !is_pinned ? request_.name.name : ""](
-                     const cache::ImagePin& pin) { return !name.empty() && pin.name == name; });
+    cache::PinTable::Filter replaced = [](const cache::ImagePin&) { return false; };
+    if (moves_pin && !is_pinned)
+      replaced =
+          versions().outdated_by(made->pin.root, publication_.owner, 1, deps_.job.pins.table());
+    const bool is_fixed = request_.options.pin && !request_.name.version.empty();
+    builder_.add(made, replaced, is_fixed ? std::optional(fixed_pin_of(*made)) : std::nullopt);
   }
 
   PublicationDeps deps_;

@@ -1,5 +1,6 @@
 // `waggle publish`: stores the files as they arrive. The name moves only after the last byte.
 #include "base/io/async_driver.hpp"
+#include "control/jobs/pins_driver.hpp"
 #include "control/publications/bundler.hpp"
 #include "control/publications/delta.hpp"
 #include "control/publications/delta_files_driver.hpp"
@@ -147,7 +148,8 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
   }
 
   [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version) const {
-    return versions().outdated_by(version, publication_.owner, upload_.keep);
+    return versions().outdated_by(version, publication_.owner, upload_.keep,
+                                  deps_.job.pins.table());
   }
 
   asio::awaitable<void> reserve() {
@@ -187,11 +189,17 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
   asio::awaitable<void> read_large(TreeEntry* entry) {
     const TreeEntry* base = base_of(*entry);
     cache::BlobHandle base_file;
-    if (base != nullptr) {
-      builder_.hold(base->digest);
+    // Once the file differs, its base may make room for it.
+    bool holds_base = base != nullptr;
+    if (holds_base) {
+      builder_.hold_briefly(base->digest);
       base_file = co_await blobs_.open(base->digest, base->size);
     }
-    FileIntake intake(blobs_, base_file, base == nullptr ? Digest() : base->digest);
+    const auto release_base = [&] {
+      if (std::exchange(holds_base, false)) builder_.release(base->digest);
+    };
+    FileIntake intake(blobs_, std::move(base_file), base == nullptr ? Digest() : base->digest,
+                      release_base);
     for (std::uint64_t at = 0; at < entry->size && !is_over(); at += delta_block_bytes) {
       const auto block =
           co_await read(std::min<std::uint64_t>(delta_block_bytes, entry->size - at));
@@ -199,6 +207,8 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
       progress_->add_fetched(steady_now(), block->size());
     }
     mirror::TreeBlob blob = co_await intake.finish();
+    builder_.hold(blob.whole.digest);
+    release_base();
     if (base != nullptr && blob.whole.digest == base->digest)
       keep_delta(previous_->blobs[base->blob], blob);
     if (!is_over()) bundler_.add_large(*entry, blob);

@@ -6,6 +6,7 @@
 #include "base/limits.hpp"
 #include "content/segments/record_cache_driver.hpp"
 #include "control/jobs/models/model_pins.hpp"
+#include "control/publications/local_versions.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/content_name.hpp"
@@ -179,6 +180,7 @@ std::vector<NameRow> NamedContent::rows(bool with_holders) {
   for (const auto& [id, snapshot] : snapshots_.all()) {
     const Snapshots::State state = snapshots_.state_of(*snapshot);
     if (state.is_pinned) bare_pins.erase(snapshot->pin);
+    if (Publication::of(*snapshot)) bare_pins.erase(fixed_pin_of(*snapshot));
     if (!state.is_complete && !state.has_any_blob && !mounted.contains(id)) continue;
     rows.push_back({snapshot->pin.name, snapshot->version, snapshot->selection, snapshot->bytes,
                     state.have_bytes, state.is_complete, state.is_pinned, mounted.contains(id)});

@@ -14,6 +14,11 @@
 #include <filesystem>
 
 namespace waggle::mirror {
+namespace {
+
+std::string proc_path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
+
+}  // namespace
 
 TreeCopy::TreeCopy(std::string shown, Options options)
     : shown_(std::move(shown)),
@@ -31,11 +36,30 @@ ModelResult<TreeCopy> TreeCopy::open(const std::string& root, const std::string&
     const Descriptor parent = open_directory_of(copy.target_.get(), relative, &parents);
     if (!parent.is_open() ||
         (!copy.make_directory(parent.get(), path.filename()) && errno != EEXIST))
-      return file_error("create", copy.shown_);
+      return copy.failure("create", copy.shown_, errno);
     copy.target_ = open_directory_of(parent.get(), path.filename().string() + "/", nullptr);
   }
   if (!copy.target_.is_open()) return file_error("open", copy.shown_);
   return copy;
+}
+
+ModelResult<std::string> TreeCopy::check(const std::vector<TreeEntry>& entries) const {
+  std::string closed = admits_readers(target_.get()) ? "" : shown_;
+  for (const TreeEntry& entry : entries) {
+    const Descriptor existing = open_directory_of(target_.get(), entry.path + "/", nullptr);
+    if (!existing.is_open()) continue;
+    const std::string shown = shown_ + "/" + entry.path;
+    std::error_code error;
+    if (entry.kind == TreeEntry::Kind::directory) {
+      if (closed.empty() && !admits_readers(existing.get())) closed = shown;
+    } else if (!std::filesystem::is_empty(proc_path_of(existing.get()), error)) {
+      return failure("write", shown, EISDIR);
+    }
+  }
+  const std::string warning = quote_name(closed) +
+                              " exists and keeps its rights, which may keep this version's readers "
+                              "out; change them, or name a new directory";
+  return {boost::system::in_place_value, closed.empty() ? "" : warning};
 }
 
 ModelResult<void> TreeCopy::add(const TreeEntry& entry, int source, std::uint64_t offset) const {
@@ -49,17 +73,16 @@ ModelResult<void> TreeCopy::add(const TreeEntry& entry, int source, std::uint64_
     ::unlinkat(parent, name.c_str(), 0);
     // Another copy into the same target may have made it just now.
     if (make_directory(parent, name) || errno == EEXIST) return {};
-    return file_error("create", shown);
+    return failure("create", shown, errno);
   }
   const bool is_staged = entry.is_file()
                              ? stage_file(entry, parent, source, offset)
                              : ::symlinkat(entry.target.c_str(), parent, staged_.c_str()) == 0;
+  if (is_staged) ::unlinkat(parent, name.c_str(), AT_REMOVEDIR);
   if (is_staged && ::renameat(parent, staged_.c_str(), parent, name.c_str()) == 0) return {};
   const int number = errno;
   ::unlinkat(parent, staged_.c_str(), 0);
-  ModelError problem = file_error("write", shown, number);
-  if (number == EISDIR)
-    problem.message += "; this version has a file there, so remove the directory";
+  ModelError problem = failure("write", shown, number);
   problem.is_corrupt = number == EBADMSG;
   if (problem.is_corrupt)
     problem.message = "the cached copy of " + quote_name(entry.path) + " is damaged";
@@ -71,9 +94,30 @@ ModelResult<void> TreeCopy::sync() const {
   return {};
 }
 
+std::optional<std::uint32_t> TreeCopy::other_reader() const {
+  return options_.reader == 0U || options_.reader == ::geteuid() ? std::nullopt : options_.reader;
+}
+
+bool TreeCopy::admits_readers(int directory) const {
+  struct stat status {};
+  if (::fstat(directory, &status) != 0 || (status.st_mode & S_IXOTH) != 0) return true;
+  if (const auto reader = other_reader())
+    return status.st_uid == *reader || admits_only(directory, *reader);
+  return (options_.mode & S_IXOTH) == 0;
+}
+
+ModelError TreeCopy::failure(const std::string& action, const std::string& path, int number) const {
+  ModelError problem = file_error(action, path, number);
+  if (number == EISDIR)
+    problem.message += "; this version has a file there, so remove the directory";
+  if (number == EOPNOTSUPP && other_reader())
+    problem.message += "; a private copy needs a file system with POSIX ACLs";
+  return problem;
+}
+
 bool TreeCopy::set_rights(int descriptor, mode_t allowed) const {
-  if (options_.reader && *options_.reader != 0 && *options_.reader != ::geteuid())
-    return admit_only("/proc/self/fd/" + std::to_string(descriptor), *options_.reader) &&
+  if (const auto reader = other_reader())
+    return admit_only(proc_path_of(descriptor), *reader) &&
            ::fchmod(descriptor, 0750U & allowed) == 0;
   return !options_.ignores_umask || ::fchmod(descriptor, options_.mode & allowed) == 0;
 }
@@ -87,8 +131,13 @@ bool TreeCopy::make_directory(int parent, const std::string& name) const {
 bool TreeCopy::stage_file(const TreeEntry& entry, int parent, int source,
                           std::uint64_t offset) const {
   const mode_t allowed = entry.kind == TreeEntry::Kind::executable ? 0777 : 0666;
-  Descriptor out(::openat(parent, staged_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
-                          options_.mode & allowed));
+  // A crash leaves nothing of a file without a name. Not every file system has those.
+  Descriptor out(::openat(parent, ".", O_RDWR | O_TMPFILE | O_CLOEXEC, options_.mode & allowed));
+  const std::string unnamed = proc_path_of(out.get());
+  const bool is_unnamed = ::access(unnamed.c_str(), F_OK) == 0;
+  if (!is_unnamed)
+    out.reset(::openat(parent, staged_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
+                       options_.mode & allowed));
   if (!out.is_open() || !set_rights(out.get(), allowed)) return false;
   auto at = static_cast<off_t>(offset);
   for (std::uint64_t left = entry.size; left > 0;) {
@@ -104,6 +153,9 @@ bool TreeCopy::stage_file(const TreeEntry& entry, int parent, int source,
   const std::array<timespec, 2> times{
       {{0, UTIME_OMIT}, {static_cast<time_t>(entry.modified_seconds), 0}}};
   ::futimens(out.get(), times.data());
+  if (is_unnamed &&
+      ::linkat(AT_FDCWD, unnamed.c_str(), parent, staged_.c_str(), AT_SYMLINK_FOLLOW) != 0)
+    return false;
   return ::close(out.release()) == 0;
 }
 

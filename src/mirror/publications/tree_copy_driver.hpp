@@ -26,6 +26,9 @@ class TreeCopy {
   [[nodiscard]] static ModelResult<TreeCopy> open(const std::string& root,
                                                   const std::string& relative, Options options);
 
+  /// Call it before add(). Fails if a directory with files is in an entry's way.
+  /// @return a warning if an existing directory keeps the copy's readers out, or empty
+  [[nodiscard]] ModelResult<std::string> check(const std::vector<TreeEntry>& entries) const;
   /// A file that has a digest is verified, and fails with is_corrupt.
   /// @param source, offset  where a file's bytes are  @pre the entry's directory was added
   [[nodiscard]] ModelResult<void> add(const TreeEntry& entry, int source = -1,
@@ -35,6 +38,11 @@ class TreeCopy {
  private:
   TreeCopy(std::string shown, Options options);
 
+  /// The reader, if it takes an ACL to admit them.
+  [[nodiscard]] std::optional<std::uint32_t> other_reader() const;
+  [[nodiscard]] bool admits_readers(int directory) const;
+  [[nodiscard]] ModelError failure(const std::string& action, const std::string& path,
+                                   int number) const;
   // These return false with errno set.
   [[nodiscard]] bool set_rights(int descriptor, mode_t allowed) const;
   [[nodiscard]] bool make_directory(int parent, const std::string& name) const;

@@ -39,7 +39,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
   ~Writer() override {
     *alive_ = false;
     owner_.open_segment_bytes_ -= segment_bytes_;
-    owner_.uncommitted_bytes_ -= uncommitted_bytes_;
+    owner_.core_.inventory().remove_uncommitted(uncommitted_bytes_);
     if (is_held_) owner_.core_.inventory().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
     if (!has_begun_) return;
@@ -50,14 +50,14 @@ class CacheWriters::Writer final : public content::BlobWriter {
 
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
     uncommitted_bytes_ += block->size();
-    owner_.uncommitted_bytes_ += block->size();
+    owner_.core_.inventory().add_uncommitted(block->size());
     if (kind_ != cache::CopyKind::ordinary) {
       segment_bytes_ += block->size();
       owner_.open_segment_bytes_ += block->size();
     }
     CoreLoop& core = owner_.core_;
-    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_, kind_,
-                                                     owner_.open_segment_bytes_ - segment_bytes_);
+    const bool has_room = core.inventory().make_room_to_write(
+        core.now(), 0, kind_, owner_.open_segment_bytes_ - segment_bytes_);
     core.pump();
     auto finish = owner_.payload_.write_waits().guard<bool>(
         [this, alive = alive_, done = std::move(done)](bool is_written) {
@@ -99,7 +99,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
     auto finish = owner_.payload_.write_waits().guard<bool>(
         [this, alive = alive_, piece = written_, done = std::move(done)](bool is_stored) {
           if (!*alive) return;
-          owner_.uncommitted_bytes_ -= std::exchange(uncommitted_bytes_, 0);
+          owner_.core_.inventory().remove_uncommitted(std::exchange(uncommitted_bytes_, 0));
           if (!is_stored && piece.size > 0) return done(mirror::MirrorError::not_stored);
           done(piece);
         },
@@ -203,17 +203,18 @@ void CacheWriters::store_copy(const Digest& digest, std::shared_ptr<const Bytes>
                               std::function<void()> done) {
   const content::Piece piece{digest, bytes->size()};
   Inventory& inventory = core_.inventory();
-  const bool has_room = inventory.make_room(core_.now(), uncommitted_bytes_ + piece.size,
-                                            cache::CopyKind::ordinary, open_segment_bytes_) ||
-                        inventory.may_overdraw(digest);
+  const bool has_room =
+      inventory.make_room_to_write(core_.now(), piece.size, cache::CopyKind::ordinary,
+                                   open_segment_bytes_) ||
+      inventory.may_overdraw(digest);
   core_.pump();
   if (!has_room || !inventory.disk().is_writable()) return post_task(executor_, std::move(done));
-  uncommitted_bytes_ += piece.size;
+  inventory.add_uncommitted(piece.size);
   inventory.hold(digest, cache::Hold::writer);
   inventory.expect_kind(digest, cache::CopyKind::ordinary);
   auto finish = payload_.write_waits().guard<bool>(
       [this, piece, done = std::move(done)](bool /*is_stored*/) {
-        uncommitted_bytes_ -= piece.size;
+        core_.inventory().remove_uncommitted(piece.size);
         core_.inventory().release_hold(core_.now(), piece.digest, cache::Hold::writer);
         done();
       },

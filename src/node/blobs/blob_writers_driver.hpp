@@ -37,7 +37,6 @@ class CacheWriters final : public content::BlobWriters {
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_of_kind(cache::CopyKind kind);
   /// Their blobs are segments of datasets. They take no observer.
   [[nodiscard]] content::BlobWriters& for_datasets() { return datasets_; }
-  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
 
  private:
   class Writer;
@@ -54,7 +53,6 @@ class CacheWriters final : public content::BlobWriters {
   PayloadDriver& payload_;
   cache::StoreDriver& store_;
   DatasetWriters datasets_{*this};
-  std::uint64_t uncommitted_bytes_ = 0;   ///< of all writers; the catalog does not count them
   std::uint64_t open_segment_bytes_ = 0;  ///< of the writers that are not ordinary, also committed
 };
 

@@ -135,6 +135,7 @@ void DiskWatch::drain() {
         if (!*alive) return;
         const auto error = result.transferred.error();
         free_bytes_ = result.free_bytes.value_or(free_bytes_);
+        if (result.free_bytes && on_measured_) on_measured_(free_bytes_);
         if (result.lacks_inodes) {
           health_.handle_result(probe, DiskState::full, "no inodes are free");
         } else {

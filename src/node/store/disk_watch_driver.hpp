@@ -29,6 +29,10 @@ class DiskWatch {
   DiskWatch& operator=(const DiskWatch&) = delete;
 
   void start(std::function<void(const DiskStatus&)> on_change);
+  /// Is told the free bytes right after each measurement.
+  void on_measured(std::function<void(std::uint64_t)> callback) {
+    on_measured_ = std::move(callback);
+  }
   /// As of the last probe.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_bytes_; }
 
@@ -42,6 +46,7 @@ class DiskWatch {
   DiskHealth health_;
   DiskStatus reported_;
   std::function<void(const DiskStatus&)> on_change_;
+  std::function<void(std::uint64_t)> on_measured_;
   boost::asio::steady_timer timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   boost::asio::thread_pool threads_{2};

@@ -198,7 +198,7 @@ void Inventory::touch(TimePoint now, const Digest& digest) {
 
 void Inventory::set_knows_replicas(TimePoint now, bool knows_replicas) {
   if (std::exchange(knows_replicas_, knows_replicas) != knows_replicas && knows_replicas)
-    disk_free(now, disk_free_bytes_);
+    upkeep(now);
 }
 
 void Inventory::expect_kind(const Digest& digest, cache::CopyKind kind) {
@@ -231,11 +231,23 @@ void Inventory::announce_displaced(TimePoint now) {
   host_.settle(now);
 }
 
-bool Inventory::make_room(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
-                          std::uint64_t other_open_bytes) {
-  const bool has_room = evict_for(bytes, nullptr, {kind, now, other_open_bytes});
+bool Inventory::make_room(TimePoint now, std::uint64_t bytes) {
+  const bool has_room = evict_for(bytes, nullptr, {cache::CopyKind::ordinary, now});
   host_.settle(now);
   return has_room;
+}
+
+bool Inventory::make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
+                                   std::uint64_t other_open_bytes) {
+  const bool has_room = evict_for(uncommitted_bytes_ + bytes, nullptr,
+                                  {kind, now, other_open_bytes}, uncommitted_bytes_);
+  host_.settle(now);
+  return has_room;
+}
+
+void Inventory::remove_uncommitted(std::uint64_t bytes) {
+  WAGGLE_ASSERT(bytes <= uncommitted_bytes_);
+  uncommitted_bytes_ -= bytes;
 }
 
 void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
@@ -249,10 +261,25 @@ void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
 }
 
 void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
-  disk_free_bytes_ = bytes;
+  disk_measured(bytes);
+  upkeep(now);
+}
+
+void Inventory::disk_measured(std::uint64_t free_bytes) {
+  // Some file systems report all ones.
+  disk_space_bytes_ =
+      std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes() + uncommitted_bytes_;
+}
+
+std::uint64_t Inventory::disk_free_bytes(std::uint64_t written_bytes) const {
+  const std::uint64_t taken = catalog_.disk_bytes() + uncommitted_bytes_ - written_bytes;
+  return disk_space_bytes_ - std::min(disk_space_bytes_, taken);
+}
+
+void Inventory::upkeep(TimePoint now) {
   if (knows_replicas_ && disk_.is_writable()) {
     if (!sliced_copies_.empty()) drop_sliced_copies(now);
-    evict(now, eviction_.relieve(catalog_, bytes, keeper_test(now)).victims);
+    evict(now, eviction_.relieve(catalog_, disk_free_bytes(), keeper_test(now)).victims);
     drop_doubles(now);
     drop_obsolete(now, now, obsolete_per_upkeep_max);
   }
@@ -320,7 +347,7 @@ std::uint64_t Inventory::quota_room_bytes() const {
 std::uint64_t Inventory::disk_room_bytes() const {
   if (!disk_.is_writable()) return 0;
   const std::uint64_t free =
-      disk_free_bytes_ + catalog_.disk_bytes() - catalog_.pinned_disk_bytes();
+      disk_free_bytes() + catalog_.disk_bytes() - catalog_.pinned_disk_bytes();
   return free - std::min(free, min_free_bytes_);
 }
 
@@ -375,11 +402,11 @@ void Inventory::withdraw(TimePoint now, Digest digest) {
 }
 
 bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
-                          const cache::Newcomer& newcomer) {
+                          const cache::Newcomer& newcomer, std::uint64_t written_bytes) {
   if (!disk_.is_writable()) return false;
   const TimePoint now = newcomer.now;
-  const auto room =
-      eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare, newcomer);
+  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes(written_bytes),
+                                        keeper_test(now), spare, newcomer);
   if (!knows_replicas_) return room.possible && room.victims.empty();
   evict(now, room.victims);
   return room.possible;

@@ -123,17 +123,26 @@ class Inventory {
   void set_piece_test(std::function<bool(const Digest&)> test) { is_piece_ = std::move(test); }
 
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
+  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
+  /// The same for further bytes of a new blob, together with all uncommitted bytes.
   /// @param kind, other_open_bytes  see cache::Newcomer
-  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes,
-                               cache::CopyKind kind = cache::CopyKind::ordinary,
-                               std::uint64_t other_open_bytes = 0);
+  [[nodiscard]] bool make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
+                                        std::uint64_t other_open_bytes);
+  /// Bytes of new blobs that take space on the disk, but are not in the catalog yet.
+  void add_uncommitted(std::uint64_t bytes) { uncommitted_bytes_ += bytes; }
+  void remove_uncommitted(std::uint64_t bytes);
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
   /// While pins and mounts exceed a lowered quota, lets this small blob of a mount exceed it too.
   /// Such blobs take at most overdraft_bytes_max together.
   void allow_overdraft(const Digest& digest, std::uint64_t size);
   [[nodiscard]] bool may_overdraw(const Digest& digest) const {
     return overdrawn_.contains(digest);
   }
-  /// Reports the file system's free space. Evicts down to the quota and the minimum free space.
+  /// Reports the file system's free space, as measured just now.
+  void disk_measured(std::uint64_t free_bytes);
+  /// Evicts down to the quota and the minimum free space.
+  void upkeep(TimePoint now);
+  /// Does both.
   void disk_free(TimePoint now, std::uint64_t bytes);
   /// Without writes nothing new fits and nothing is evicted. Without reads nothing is announced.
   void disk_changed(TimePoint now, const DiskStatus& status);
@@ -195,7 +204,9 @@ class Inventory {
   void announce(TimePoint now, const Digest& digest, std::uint64_t size);
   void withdraw(TimePoint now, Digest digest);  ///< by value: it may be an erased entry
   [[nodiscard]] bool evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
-                               const cache::Newcomer& newcomer);
+                               const cache::Newcomer& newcomer, std::uint64_t written_bytes = 0);
+  /// @param written_bytes  uncommitted ones that count as free, because the caller asks for them
+  [[nodiscard]] std::uint64_t disk_free_bytes(std::uint64_t written_bytes = 0) const;
   [[nodiscard]] cache::CopyKind expected_kind(const Digest& digest) const;
   std::uint64_t evict(TimePoint now, const std::vector<cache::Victim>& victims);  ///< bytes freed
   /// Evicts the blobs that the other store has had for double_copy_max.
@@ -224,7 +235,9 @@ class Inventory {
   std::map<Digest, OtherCopy> other_store_;
   TimePoint other_store_discards_until_{};
   std::uint64_t other_bytes_ = 0;
-  std::uint64_t disk_free_bytes_ = 0;
+  /// Free, or taken by the cache. Unlike the free space, writes and evictions do not change it.
+  std::uint64_t disk_space_bytes_ = 0;
+  std::uint64_t uncommitted_bytes_ = 0;
   DiskStatus disk_;
   std::uint64_t evictions_ = 0;
   std::unordered_set<Digest> keepers_;  ///< recent verdicts: every eviction tests the same blobs

@@ -6,6 +6,7 @@ import random
 import signal
 import time
 
+from harness.buckets.machine_faults import SmallDisk
 from harness.buckets.replicas import replica_path
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import IS_SOAK
@@ -24,6 +25,10 @@ NAME = "waggle://team/model"
 
 def peer_bytes(node):
     return node.metrics().total("waggle_bytes_total", source="peer")
+
+
+def pinned_versions(node):
+    return sorted(row["version"] for row in run_json(node, "ls", "--names")["content"] if row["pinned"])
 
 
 def damage(node, content):
@@ -116,8 +121,56 @@ def _(context):
         source = write_tree(context.scratch.dir("source"), {"a": os.urandom(MIB), "b": bytes([number])})
         versions.append(run_json(node, "publish", source, NAME, "--keep", "3")["version"])
         run(node, "warm", NAME, "--include", "b", "--pin")
-    pinned = [row["version"] for row in run_json(node, "ls", "--names")["content"] if row["pinned"]]
-    expect_equal(sorted(pinned), sorted(2 * versions[1:]), "the pins")
+    expect_equal(pinned_versions(node), sorted(2 * versions[1:]), "the pins")
+    run(node, "unpin", f"{NAME}@{versions[1]}")
+    expect_equal(pinned_versions(node), sorted(2 * versions[2:]), "the pins after unpin")
+
+
+@case("a pin of one version outlasts a restart, later versions and a pin of the name")
+def _(context):
+    _, _, nodes = start_with_model(context, 2)
+    sources = [write_tree(context.scratch.dir(name), {name: b"text"}) for name in "abc"]
+    best = run_json(nodes[0], "publish", sources[0], NAME)["version"]
+    run(nodes[0], "warm", f"{NAME}@{best}", "--pin", "--all")
+    restart(nodes)
+    for source in sources[1:]:
+        newest = run_json(nodes[0], "publish", source, NAME, "--keep", "1")["version"]
+        run(nodes[1], "warm", NAME, "--pin")
+    for node in nodes:
+        expect_equal(pinned_versions(node), sorted([best, newest]), f"the pins of {node.name}")
+        run(node, "unpin", f"{NAME}@{best}")
+        expect_equal(pinned_versions(node), [newest], "the pins after unpin")
+
+
+@case("at cache.min_free a publication evicts old content, and not all of it")
+def _(context):
+    cluster = context.idle_cluster(MockRegistry(context.scratch), 1)
+    (node,), source = cluster.nodes, context.scratch.dir("source")
+    SmallDisk(context.scratch, node, 128 * MIB)
+    node.change_config({"cache": {"min_free": "64MiB"}})
+    cluster.start()
+    for number in range(15):
+        run(node, "publish", write_tree(source, {"a": os.urandom(4 * MIB)}), f"waggle://{number}")
+        run(node, "unpin", f"waggle://{number}")
+    restart([node])
+    run(node, "publish", write_tree(source, {"a": os.urandom(16 * MIB)}), NAME)
+    wait_for(lambda: 32 <= (stored_mib(node) or 0) <= 64, 20, "the cache is within its limit, and not empty")
+
+
+@case("an unpinned version makes room for the next, and get changes nothing if a directory with files is in its way")
+def _(context):
+    _, _, (node,) = start_with_model(context, 1, {"cache": {"max_bytes": "16MiB"}})
+    source, weights = context.scratch.dir("source"), os.urandom(10 * MIB)
+    for end in (b"1", b"2"):
+        run(node, "publish", write_tree(source, {"a": weights + end, "x": b"file"}), NAME)
+        run(node, "unpin", NAME)
+    copy = write_tree(context.scratch.dir("copy"), {"a": b"old", "x/own": b"own"})
+    before = describe_tree(copy)
+    expect("remove the directory" in run(node, "get", NAME, "-o", copy, status=1).stderr, "the problem")
+    expect_equal(describe_tree(copy), before, "the directory after the refusal")
+    os.unlink(f"{copy}/x/own")
+    run(node, "get", NAME, "-o", copy)
+    expect_equal(describe_tree(copy), describe_tree(source), "the copy")
 
 
 @case("a node with a full cache takes a publication right after its restart")

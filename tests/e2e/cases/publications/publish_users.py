@@ -85,6 +85,7 @@ def _(context):
     expect_copy(f"{root}/new/private", [alice])
     alice.run(first, "publish", source, NAME, "--public")
     expect_copy(f"{root}/new/public", [alice, bob])
+    expect("keeps its rights" in run(second, "warm", NAME, "--to", f"{root}/new/private").stderr, "a closed directory")
 
 
 @case("a user has a quota and its own rights to files, and cannot act as an operator")

@@ -209,8 +209,8 @@ class VolumeLife {
     for (const auto& [other, versions] : pinned_) {
       for (const SnapshotPtr& version : versions) listed[version->id()] = version;
     }
-    pins_.remove(
-        LocalVersions(listed, name).outdated_by(snapshot->pin.root, life_owner_of(name), keep));
+    pins_.remove(LocalVersions(listed, name)
+                     .outdated_by(snapshot->pin.root, life_owner_of(name), keep, pins_));
     for (const Digest& blob : snapshot->blobs()) pins_.add(snapshot->pin, blob);
     std::vector<SnapshotPtr>& kept = pinned_[name];
     std::erase_if(kept,

@@ -34,6 +34,29 @@ struct ReplicaNode : testing::LoneNode {
 };
 
 TEST_SUITE("node/replica_rules") {
+  TEST_CASE("on a full disk a write evicts its own size once, however often the disk is measured") {
+    for (const bool measures : {false, true}) {
+      ReplicaNode node;
+      Inventory& inventory = node.inventory;
+      for (int blob = 0; blob < 10; ++blob)
+        inventory.content_found({}, testing::digest_named(std::to_string(blob)), 4 * limits::MiB,
+                                {});
+      const std::uint64_t disk_bytes = inventory.catalog().disk_bytes();
+      inventory.disk_measured(0);
+      for (std::uint64_t written = limits::MiB; written <= 10 * limits::MiB;
+           written += limits::MiB) {
+        REQUIRE(inventory.make_room_to_write({}, limits::MiB, cache::CopyKind::ordinary, 0));
+        inventory.add_uncommitted(limits::MiB);
+        if (measures)
+          inventory.disk_measured(disk_bytes - inventory.catalog().disk_bytes() - written);
+        inventory.upkeep({});
+      }
+      CHECK(inventory.catalog().blob_count() == 7);
+      CHECK(inventory.make_room({}, 4 * limits::MiB));
+      CHECK(inventory.catalog().blob_count() == 6);
+    }
+  }
+
   TEST_CASE("no command and no shortage removes a replica, although containerd has it too") {
     ReplicaNode node;
     node.store_replica(node.digest, 1000);
