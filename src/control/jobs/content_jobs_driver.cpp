@@ -397,7 +397,7 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
                           entry.progress);
   }
   if (command.verb == "unpin") {
-    unpin_matching(deps_, pins_named(subject, deps_.snapshots), entry.progress);
+    unpin_matching(deps_, pins_named(subject, deps_.snapshots.all()), entry.progress);
     return nullptr;
   }
   if (const auto* publication = std::get_if<mirror::PublicationName>(&subject))

@@ -52,7 +52,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (bytes > 0) forget_packed_snapshots(objects->to_string());
     }
     add_loose_blobs();
-    const auto pins = pins_named(request_.name, deps_.snapshots);
+    const auto pins = pins_named(request_.name, deps_.snapshots.all());
     const bool had_snapshot =
         take_snapshots([this](const Snapshot& snapshot) { return is_meant(snapshot); });
     auto released = remove_pins(deps_.pins, pins);
@@ -201,9 +201,10 @@ std::shared_ptr<CacheJob> make_removal(const JobDeps& deps, NamedContent& named,
   return std::make_shared<Removal>(deps, named, std::move(request), std::move(progress));
 }
 
-cache::PinTable::Filter pins_named(mirror::ContentName name, const Snapshots& snapshots) {
+cache::PinTable::Filter pins_named(mirror::ContentName name,
+                                   const std::map<std::string, SnapshotPtr>& snapshots) {
   if (const auto* publication = std::get_if<mirror::PublicationName>(&name))
-    return LocalVersions(snapshots.all(), publication->name).pins_of(publication->version);
+    return LocalVersions(snapshots, publication->name).pins_of(publication->version);
   return [name = std::move(name)](const cache::ImagePin& pin) {
     return mirror::is_named_by(name, pin.name, version_of_pin(pin));
   };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "control/jobs/job_driver.hpp"
+#include "control/snapshots/snapshot.hpp"
 #include "mirror/content_name.hpp"
 
 #include <functional>
@@ -30,7 +31,7 @@ struct RemovalRequest {
                                                      std::shared_ptr<JobProgress> progress);
 
 /// The pins that `name` means.
-[[nodiscard]] cache::PinTable::Filter pins_named(mirror::ContentName name,
-                                                 const Snapshots& snapshots);
+[[nodiscard]] cache::PinTable::Filter pins_named(
+    mirror::ContentName name, const std::map<std::string, SnapshotPtr>& snapshots);
 
 }  // namespace waggle::node

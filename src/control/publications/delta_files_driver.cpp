@@ -50,7 +50,6 @@ asio::awaitable<void> FileIntake::end_write() {
 }
 
 asio::awaitable<void> FileIntake::catch_up() {
-  on_difference_();
   whole_ = blobs_.create();
   for (std::uint64_t at = 0; at < done_ && !blobs_.is_over(); at += delta_block_bytes) {
     const auto block = std::make_shared<Bytes>();
@@ -74,7 +73,6 @@ asio::awaitable<void> FileIntake::add(std::shared_ptr<const Bytes> block) {
   if (!frame) delta_.reset();
   if (!whole_ && (!frame || !frame->empty()) && !blobs_.is_over()) co_await catch_up();
   if (whole_) co_await write(block, std::move(frame).value_or(Bytes()));
-  if (!delta_) base_.reset();  // an evicted file takes space while it is open
   done_ += block->size();
 }
 

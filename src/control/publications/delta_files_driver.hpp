@@ -9,13 +9,8 @@ namespace waggle::node {
 class FileIntake {
  public:
   /// @param blobs  must outlive the object  @param base  null, or a file of the same size
-  /// @param on_difference  runs before the first write
-  FileIntake(PublicationBlobs& blobs, cache::BlobHandle base, const Digest& base_digest,
-             std::function<void()> on_difference)
-      : blobs_(blobs),
-        base_(std::move(base)),
-        base_digest_(base_digest),
-        on_difference_(std::move(on_difference)) {}
+  FileIntake(PublicationBlobs& blobs, cache::BlobHandle base, const Digest& base_digest)
+      : blobs_(blobs), base_(std::move(base)), base_digest_(base_digest) {}
 
   /// @param block  of delta_block_bytes, except for the last
   boost::asio::awaitable<void> add(std::shared_ptr<const Bytes> block);
@@ -34,7 +29,6 @@ class FileIntake {
   PublicationBlobs& blobs_;
   cache::BlobHandle base_;
   Digest base_digest_;
-  std::function<void()> on_difference_;
   std::shared_ptr<WholeBlob> whole_;
   std::shared_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;
   std::optional<Bytes> frame_;  ///< of the block that is being written

@@ -143,6 +143,15 @@ asio::awaitable<bool> PublicationBlobs::on_worker(std::function<bool()> work) co
   return run_blocking(deps_.workers, std::move(work));
 }
 
+std::uint64_t PublicationBlobs::room_bytes() const {
+  return deps_.job.core.inventory().room_bytes();
+}
+
+bool PublicationBlobs::may_hold(const content::Piece& base, std::uint64_t needed_bytes) const {
+  return deps_.job.core.inventory().holds().is_protected(base.digest) ||
+         base.size + needed_bytes <= room_bytes();
+}
+
 void PublicationBlobs::discard_written() {
   CoreLoop& core = deps_.job.core;
   for (const Digest& digest : std::exchange(written_, {}))

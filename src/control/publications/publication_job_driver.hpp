@@ -79,6 +79,11 @@ class PublicationBlobs {
   [[nodiscard]] bool is_here(const Digest& digest) const {
     return deps_.job.storage_of(digest) == BlobStorage::complete;
   }
+  /// What can still be stored, with evictions.
+  [[nodiscard]] std::uint64_t room_bytes() const;
+  /// A base must be held while it is open, because its eviction would free no space. False if so
+  /// many bytes need its room.
+  [[nodiscard]] bool may_hold(const content::Piece& base, std::uint64_t needed_bytes) const;
   [[nodiscard]] bool is_over() const { return reads_.is_canceled() || progress_.has_failed(); }
   /// Deletes the new blobs of a job that has failed and ended.
   void discard_written();

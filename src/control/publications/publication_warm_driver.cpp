@@ -208,20 +208,34 @@ class PublicationWarm final : public CacheJob,
     while (!is_over() && !queue_.empty()) {
       const mirror::TreeBlob blob = queue_.front();
       queue_.pop_front();
+      // On a full cache, the bases of running rebuilds have to make room first.
+      while (!is_over() && rebuild_count_ > 0 &&
+             begun_bytes_ + 2 * blob.whole.size + blob.delta.size > blobs_.room_bytes())
+        co_await sleep_for(publication_poll_period);
+      begun_bytes_ += blob.whole.size;
       const bool is_rebuilt = co_await rebuild(blob);
-      if (is_rebuilt) continue;
-      const std::string problem = co_await blobs_.fetch(blob.whole);
+      std::string problem;
+      if (!is_rebuilt) problem = co_await blobs_.fetch(blob.whole);
       if (!problem.empty()) blobs_.fail(problem);
+      begun_bytes_ -= blob.whole.size;
     }
     --worker_count_;
   }
 
   asio::awaitable<bool> rebuild(mirror::TreeBlob blob) {
-    if (blob.delta.size == 0 || !blobs_.is_here(blob.base)) co_return false;
+    if (is_over() || blob.delta.size == 0 || !blobs_.is_here(blob.base) ||
+        !blobs_.may_hold({blob.base, blob.whole.size}, begun_bytes_ + blob.delta.size))
+      co_return false;
+    builder_.hold_briefly(blob.base);
+    ++rebuild_count_;
     const std::string problem = co_await blobs_.fetch(blob.delta);
-    if (!problem.empty()) co_return false;
-    const bool is_rebuilt = co_await rebuild_from_delta(&blobs_, blob);
-    progress_->take_back(blob.delta.size);
+    bool is_rebuilt = false;
+    if (problem.empty()) {
+      is_rebuilt = co_await rebuild_from_delta(&blobs_, blob);
+      progress_->take_back(blob.delta.size);
+    }
+    --rebuild_count_;
+    builder_.release(blob.base);
     if (is_rebuilt) progress_->add_fetched(steady_now(), blob.whole.size);
     co_return is_rebuilt;
   }
@@ -262,6 +276,8 @@ class PublicationWarm final : public CacheJob,
   std::set<Digest> wanted_;
   std::deque<mirror::TreeBlob> queue_;
   std::size_t worker_count_ = 0;
+  std::size_t rebuild_count_ = 0;
+  std::uint64_t begun_bytes_ = 0;  ///< of the blobs that the workers are storing
 };
 
 }  // namespace

@@ -189,17 +189,15 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
   asio::awaitable<void> read_large(TreeEntry* entry) {
     const TreeEntry* base = base_of(*entry);
     cache::BlobHandle base_file;
-    // Once the file differs, its base may make room for it.
-    bool holds_base = base != nullptr;
-    if (holds_base) {
+    // The delta takes up to half of the file's size.
+    if (base != nullptr &&
+        !blobs_.may_hold({base->digest, base->size}, entry->size + entry->size / 2))
+      base = nullptr;
+    if (base != nullptr) {
       builder_.hold_briefly(base->digest);
       base_file = co_await blobs_.open(base->digest, base->size);
     }
-    const auto release_base = [&] {
-      if (std::exchange(holds_base, false)) builder_.release(base->digest);
-    };
-    FileIntake intake(blobs_, std::move(base_file), base == nullptr ? Digest() : base->digest,
-                      release_base);
+    FileIntake intake(blobs_, base_file, base == nullptr ? Digest() : base->digest);
     for (std::uint64_t at = 0; at < entry->size && !is_over(); at += delta_block_bytes) {
       const auto block =
           co_await read(std::min<std::uint64_t>(delta_block_bytes, entry->size - at));
@@ -208,7 +206,7 @@ class Publish final : public CacheJob, public std::enable_shared_from_this<Publi
     }
     mirror::TreeBlob blob = co_await intake.finish();
     builder_.hold(blob.whole.digest);
-    release_base();
+    if (base != nullptr) builder_.release(base->digest);
     if (base != nullptr && blob.whole.digest == base->digest)
       keep_delta(previous_->blobs[base->blob], blob);
     if (!is_over()) bundler_.add_large(*entry, blob);

@@ -157,6 +157,18 @@ def _(context):
     wait_for(lambda: 32 <= (stored_mib(node) or 0) <= 64, 20, "the cache is within its limit, and not empty")
 
 
+@case("a receiver whose disk holds only one version takes the next one")
+def _(context):
+    cluster = context.idle_cluster(MockRegistry(context.scratch), 2)
+    (first, second), source, weights = cluster.nodes, context.scratch.dir("source"), os.urandom(24 * MIB)
+    SmallDisk(context.scratch, second, 46 * MIB)
+    second.change_config({"cache": {"min_free": "12MiB"}})
+    cluster.start()
+    for head in (b"1", b"2"):
+        run(first, "publish", write_tree(source, {"a": head + weights}), NAME, "--all")
+    expect_equal(mounted(context, second), describe_tree(source), "the version")
+
+
 @case("an unpinned version makes room for the next, and get changes nothing if a directory with files is in its way")
 def _(context):
     _, _, (node,) = start_with_model(context, 1, {"cache": {"max_bytes": "16MiB"}})

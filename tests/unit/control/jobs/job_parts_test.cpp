@@ -52,9 +52,9 @@ TEST_SUITE("control/jobs") {
     CHECK(!is_outdated_by(pin, part));
     CHECK(is_outdated_by(part, model_pin(model("hf:org/m"), std::string(40, 'b'), {})));
     CHECK(!is_outdated_by(pin, model_pin(model("hf:org/m@v2"), std::string(40, 'b'), {})));
-    CHECK(pins_named(model("hf:org/m@main"))(part));
-    CHECK(pins_named(model("hf:org/m@" + commit))(part));
+    CHECK(pins_named(model("hf:org/m@main"), {})(part));
+    CHECK(pins_named(model("hf:org/m@" + commit), {})(part));
     for (const char* other : {"hf:org/m@v2", "hf:org/m2", "hf:datasets/org/m"})
-      CHECK(!pins_named(model(other))(pin));
+      CHECK(!pins_named(model(other), {})(pin));
   }
 }
