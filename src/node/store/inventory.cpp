@@ -266,9 +266,13 @@ void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
 }
 
 void Inventory::disk_measured(std::uint64_t free_bytes) {
-  // Some file systems report all ones.
-  disk_space_bytes_ =
+  // The bound keeps the sum from overflowing.
+  const std::uint64_t space =
       std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes() + uncommitted_bytes_;
+  const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
+  // Files that were just evicted may still be on the disk, so a loss must be measured twice.
+  const bool has_evicted = std::exchange(measured_evictions_, evictions_) != evictions_;
+  disk_space_bytes_ = has_evicted ? std::max(space, previous) : space;
 }
 
 std::uint64_t Inventory::disk_free_bytes(std::uint64_t written_bytes) const {

@@ -237,6 +237,9 @@ class Inventory {
   std::uint64_t other_bytes_ = 0;
   /// Free, or taken by the cache. Unlike the free space, writes and evictions do not change it.
   std::uint64_t disk_space_bytes_ = 0;
+  /// At the last measurement: its own result for that space, and the count of evictions.
+  std::uint64_t measured_space_bytes_ = 0;
+  std::uint64_t measured_evictions_ = 0;
   std::uint64_t uncommitted_bytes_ = 0;
   DiskStatus disk_;
   std::uint64_t evictions_ = 0;

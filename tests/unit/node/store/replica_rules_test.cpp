@@ -54,6 +54,11 @@ TEST_SUITE("node/replica_rules") {
       CHECK(inventory.catalog().blob_count() == 7);
       CHECK(inventory.make_room({}, 4 * limits::MiB));
       CHECK(inventory.catalog().blob_count() == 6);
+      const std::uint64_t room = inventory.disk_room_bytes();
+      inventory.disk_measured(0);  // before the deletion has ended
+      CHECK(inventory.disk_room_bytes() == room);
+      inventory.disk_measured(0);
+      CHECK(inventory.disk_room_bytes() < room);
     }
   }
 
