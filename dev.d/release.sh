@@ -3,16 +3,23 @@
 # them from git history into .deps/release/COMMIT, with the dependencies of `./dev setup` and with cargo; that takes minutes.
 #   release.sh [COMMIT]    default: the latest release
 #   release.sh --list      the commits of the releases, latest first
+#   release.sh --versions  the same, each followed by its version
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-releases=(b47d5917 f09dcbf5 8e7604b)
+releases=(483fb037 b47d5917 f09dcbf5 8e7604b)
+# The programs of 0.4.0 print 0.3.0, and those of 0.2.0 print 0.1.0.
+declare -A versions=([483fb037]=0.4.0 [b47d5917]=0.3.0 [f09dcbf5]=0.2.0 [8e7604b]=0.1.0)
 # The unity size with which each one is known to compile.
-declare -A unity_sizes=([b47d5917]=128 [f09dcbf5]=32 [8e7604b]=6)
+declare -A unity_sizes=([483fb037]=128 [b47d5917]=128 [f09dcbf5]=32 [8e7604b]=6)
 
 commit=${1:-${releases[0]}}
 if [ "$commit" = --list ]; then
   printf '%s\n' "${releases[@]}"
+  exit
+fi
+if [ "$commit" = --versions ]; then
+  for commit in "${releases[@]}"; do echo "$commit ${versions[$commit]}"; done
   exit
 fi
 if [ -z "${unity_sizes[$commit]:-}" ]; then
