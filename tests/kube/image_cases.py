@@ -14,7 +14,7 @@ from harness.image import MIB, make_image
 from harness.process import wait_for
 from lab import REGISTRY, Lab, pull
 
-WAGGLE = "localhost/waggle:0.3.0"
+WAGGLE = "localhost/waggle:0.5.0"
 
 
 def run_waggled(lab, node, key):

@@ -15,7 +15,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -26,7 +26,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 data:
   waggle.yaml: |
     cache:
@@ -65,7 +65,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
     resources: [events]
@@ -82,7 +82,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -101,7 +101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -122,7 +122,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: node
 spec:
   selector:
@@ -170,7 +170,7 @@ spec:
       initContainers:
         # The node's directory belongs to root; in there waggled gets one that its group may write.
         - name: data-dir
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command: [mkdir, -p, -m, "2770", /var/lib/waggle/data]
           securityContext:
@@ -183,7 +183,7 @@ spec:
           volumeMounts:
             - { name: cache, mountPath: /var/lib/waggle }
         - name: containerd
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command:
             - waggle
@@ -206,7 +206,7 @@ spec:
             - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       containers:
         - name: waggled
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/waggle/config/waggle.yaml]
           env:
@@ -256,7 +256,7 @@ spec:
         # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
         # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
         - name: containerd-revert
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command:
             - sh

@@ -15,7 +15,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -26,7 +26,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 data:
   waggle.yaml: |
     cache:
@@ -65,7 +65,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
     resources: [events]
@@ -82,7 +82,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -101,7 +101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -122,7 +122,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: node
 spec:
   selector:
@@ -169,7 +169,7 @@ spec:
         kubernetes.io/os: linux
       initContainers:
         - name: cache
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           env:
             - { name: WAGGLE_DELETE_OBJECTS, value: "0" }
@@ -205,7 +205,7 @@ spec:
             - { name: cache, mountPath: /var/lib/waggle }
             - { name: report, mountPath: /report }
         - name: directories
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "rmdir /parent/waggle/data /parent/waggle || true"]
           securityContext:
@@ -217,7 +217,7 @@ spec:
           volumeMounts:
             - { name: parent, mountPath: /parent }
         - name: containerd
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command: [waggle, containerd, "--hosts-dir=/etc/containerd/certs.d", revert]
           securityContext:
@@ -230,7 +230,7 @@ spec:
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
       containers:
         - name: waggled
-          image: "localhost/waggle:0.3.0"
+          image: "localhost/waggle:0.5.0"
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "trap 'exit 0' TERM; cat /report/kept 2>/dev/null || echo this node is clean; while sleep 86400 & wait $!; do :; done"]
           securityContext:
