@@ -1,7 +1,8 @@
 """Whole jobs on shaped links, through waggle and directly. Needs root.
 
 A row's value is the time from the last node's start until all have finished, over the bound: the content's size divided by
-the link's rate. Where the starts are apart, `slowest` is the longest time of any node from its own start."""
+the rate of a node's link, or of the origin's if that is slower. `seconds` is the time itself, and the fields `direct_*` are
+measured without waggle. Where the starts are apart, `slowest` is the longest time of any node from its own start."""
 
 import argparse
 import concurrent.futures
@@ -129,7 +130,8 @@ class Job:
         with self._rack.metered(self._size) as figures:
             times = run()
         bound, gap = self._size / self._rack.rate, self._row.start_gap
-        figures["time"] = max(seconds - later * gap for later, seconds in enumerate(reversed(times))) / bound
+        figures["seconds"] = max(seconds - later * gap for later, seconds in enumerate(reversed(times)))
+        figures["time"] = figures["seconds"] / bound
         return {**figures, "slowest": max(times) / bound} if gap else figures
 
     def direct(self) -> Figures:
@@ -170,11 +172,16 @@ def beside_prefetch(rack: Rack, model: Job, image: Job, options: argparse.Namesp
             figures = warming.result()
         with image.clients(rack.hosts[3:4]) as pull:
             [alone] = pull()
-    return {**figures, "time": beside / alone, "prefetch_loss": (figures["time"] - warm_alone) * options.mib / options.image_mib}
+    return {**figures, "seconds": beside, "time": beside / alone,
+            "prefetch_loss": (figures["time"] - warm_alone) * options.mib / options.image_mib}
+
+
+def medians_of(runs: list[Figures]) -> Figures:
+    return {key: round(statistics.median(run[key] for run in runs), 3) for key in runs[0]}
 
 
 def summarise(name: str, runs: list[Figures], options: argparse.Namespace, goal: float | None, unit: str, **more: float) -> None:
-    medians = {key: round(statistics.median(run[key] for run in runs), 3) for key in runs[0]}
+    medians = medians_of(runs)
     times, value = sorted(round(run["time"], 3) for run in runs), medians.pop("time")
     params = {key: value for key, value in vars(options).items() if key != "rows" and value}
     if "copies" in medians:
@@ -198,7 +205,8 @@ def run_row(name: str, options: argparse.Namespace) -> None:
     with Scratch(keep_logs_in="build/bench-logs") as scratch:
         if name in (*PUBLISHED_FILES, PUBLISH_TREE):
             return run_publish_row(name, scratch, options)
-        rack = Rack(scratch, options.nodes or (5 if name == BESIDE_PREFETCH else 7), options.mbit, options.queue_ms)
+        rack = Rack(scratch, options.nodes or (5 if name == BESIDE_PREFETCH else 7), options.mbit, options.queue_ms,
+                    options.origin_mbit)
         if name == BESIDE_PREFETCH:
             model = Job(rack, ROWS[options.prefetch], options.mib * MIB)
             image = Job(rack, Row("registry", 3, "curl"), options.image_mib * MIB)
@@ -208,8 +216,16 @@ def run_row(name: str, options: argparse.Namespace) -> None:
         for _ in range(options.runs):
             with rack.daemons(options.config) as nodes:
                 runs.append(job.through(nodes))
-        direct = {} if options.no_direct else {f"direct_{key}": round(value, 3) for key, value in job.direct().items()}
+        direct_runs = [] if options.no_direct else [job.direct() for _ in range(options.direct_runs)]
+        direct = {f"direct_{key}": value for key, value in medians_of(direct_runs).items()} if direct_runs else {}
         return summarise(name, runs, options, TIME_GOAL, "of the bound", **direct)
+
+
+def rates(text: str) -> list[int]:
+    values = [int(word) for word in text.split(",")]
+    if min(values) < 0:
+        raise argparse.ArgumentTypeError("a rate cannot be negative")
+    return values
 
 
 def main() -> None:
@@ -218,6 +234,8 @@ def main() -> None:
     parser.add_argument("rows", nargs="*", metavar="ROW", help=f"of {', '.join(names)}; default: all")
     parser.add_argument("--nodes", type=int, help=f"default: 7, and 5 for {BESIDE_PREFETCH}")
     parser.add_argument("--mbit", type=int, default=160, help="of each node's link, each way")
+    parser.add_argument("--origin-mbit", type=rates, default=[0], metavar="MBIT,...",
+                        help="of the origin's link; each row runs at each rate. Default: 0, which is unlimited")
     parser.add_argument("--queue-ms", type=int, default=100)
     parser.add_argument("--mib", type=int, default=288, help="of all files together")
     parser.add_argument("--image-mib", type=int, default=24, help=f"for {BESIDE_PREFETCH}")
@@ -225,6 +243,7 @@ def main() -> None:
                         help=f"for {BESIDE_PREFETCH}")
     parser.add_argument("--tree", default=".deps/s3", metavar="DIR", help=f"for {PUBLISH_TREE}")
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--direct-runs", type=int, default=1, help="of the direct download")
     parser.add_argument("--no-direct", action="store_true", help="leave the direct download out")
     parser.add_argument("--build", metavar="DIR", help="the programs of another build")
     parser.add_argument("--config", type=json.loads, default={}, help="further settings of waggled, as JSON")
@@ -235,7 +254,8 @@ def main() -> None:
         parser.error("network namespaces need root")
     with programs_of(options.build), warm_memory((2 * (options.nodes or 7) + 4) * options.mib * MIB):
         for name in options.rows or names:
-            run_row(name, options)
+            for origin_mbit in options.origin_mbit:
+                run_row(name, argparse.Namespace(**{**vars(options), "origin_mbit": origin_mbit}))
 
 
 if __name__ == "__main__":

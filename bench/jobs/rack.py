@@ -1,4 +1,4 @@
-"""Nodes behind shaped links, and an origin without a limit that is a registry, a web server, a Hub and an S3 store."""
+"""Nodes behind shaped links, and an origin that is a registry, a web server, a Hub and an S3 store."""
 
 import contextlib
 import json
@@ -23,11 +23,13 @@ HEADER_BYTES = 66  # Ethernet, IP and TCP with timestamps
 
 
 class Rack:
-    def __init__(self, scratch: Scratch, nodes: int, mbit: int, queue_ms: int) -> None:
-        self.scratch, self.rate = scratch, mbit * 1e6 / 8
-        self._lab = Lab(scratch, nodes, mbit, mbit, queue_ms)
+    def __init__(self, scratch: Scratch, nodes: int, mbit: int, queue_ms: int, origin_mbit: int = 0) -> None:
+        """An `origin_mbit` of 0 leaves the origin's link unlimited. `rate` is the slower link's, in bytes per second."""
+        self.scratch, self.rate = scratch, min(mbit, origin_mbit or mbit) * 1e6 / 8
+        self._lab = Lab(scratch, nodes, mbit, origin_mbit or mbit, queue_ms)
         self._origin, self.hosts = self._lab.origin, self._lab.hosts
-        self._origin.unshape()
+        if not origin_mbit:
+            self._origin.unshape()
         with self._origin.inside():
             self._hub = MockHub(scratch, self._origin.address)
         self.web, self.hub = f"http://{self._origin.address}:{ORIGIN_PORT}", self._hub.endpoint
