@@ -13,6 +13,7 @@ import tempfile
 import time
 
 import linters
+from lint_rules import empty_cases, versions
 from lint_rules import transfer as transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -218,6 +219,19 @@ def rule_wraps(tree):
             not re.search(r"^source_hash = [0-9a-f]{64}$", tree.text(name), re.M)]
 
 
+def rule_version(tree):
+    """the version is the same everywhere, and is not released yet"""
+    return versions.version_problems(tree.files, tree.text)
+
+
+def rule_empty_cases(tree):
+    """no test case is empty"""
+    lines = {name: empty_cases.in_cpp(without_comments_and_strings(tree.text(name))) for name in tree.code("tests")}
+    lines |= {name: empty_cases.in_python(tree.text(name)) for name in tree.files
+              if name.startswith("tests/") and name.endswith(".py")}
+    return [f"{name}:{number}: the case checks nothing" for name, numbers in lines.items() for number in numbers]
+
+
 def rule_exemptions(tree):
     """every file that is exempt from the linters exists"""
     return [f"{linters.EXEMPT}: remove {name}, or rename it there if it moved"
@@ -245,7 +259,7 @@ def rule_tidy(tree):
 
 
 RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_one_file_per_class,
-         rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
+         rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_version, rule_empty_cases,
          rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
 # One planted violation per rule: file, text, and what the finding has to name.
@@ -272,6 +286,11 @@ PLANTED = (
     (rule_whitespace, "docs/planted.md", "a\tb\n", "TAB"),
     (rule_whitespace, "docs/planted.md", "a \n", "trailing"),
     (rule_wraps, "subprojects/planted.wrap", "[wrap-file]\n", "planted.wrap"),
+    (rule_version, "meson.build", "  version: '0.4.0',\n", "already released as 483fb037"),
+    (rule_version, "deploy/helm/waggle/Chart.yaml", 'version: 99.0.0\nappVersion: "0.3.0"\n', "Chart.yaml:2"),
+    (rule_version, "deploy/planted.yaml", "image: localhost/waggle:0.3.0\n", "planted.yaml:1"),
+    (rule_empty_cases, "tests/planted.cpp", '// p\nTEST_CASE(\n"a; {b}") {\n  // c\n}\n', "planted.cpp:2"),
+    (rule_empty_cases, "tests/planted.py", '@case("a")\ndef _(context):\n    pass\n', "planted.py:2"),
     (rule_exemptions, linters.EXEMPT, "src/base: gone.cpp\n", "src/base/gone.cpp"),
     (rule_ruff, "tests/planted.py", "import os\n", "F401"),
     (rule_mypy, "dev.d/planted.py", "def f(x):\n    return x\n", "no-untyped-def"),
@@ -280,6 +299,8 @@ PLANTED = (
     (rule_tidy, "tests/planted.hpp", "// p\nint PlantedName();\n", "identifier-naming"),
 )
 HARMLESS = (
+    (rule_version, "deploy/planted.yaml", "image: localhost/waggle:99.0.0\nother: registrar:2.1.0\n"),
+    (rule_empty_cases, "tests/planted.cpp", '// p\nTEST_CASE("a") { run([](int) {}); }\n'),
     (rule_world, "src/gossip/planted.cpp", '// steady_clock::now() is told\nauto s = "std::thread";\n'),
     (rule_world, "src/cache/planted_driver.cpp", "// p\n#include <fstream>\n"),
     (rule_world, "src/gossip/planted.cpp", "// p\nauto p = crypto::open(box);\n"),
@@ -297,6 +318,15 @@ def plant(root, name, text):
     return path
 
 
+def findings_with(rule, root, name, text):
+    """What the rule finds while that file is in the tree."""
+    plant(root, "meson.build", "  version: '99.0.0',\n")
+    path = plant(root, name, text)
+    found = rule(Tree(root))
+    os.remove(path)
+    return found
+
+
 def self_test():
     """[what failed]: each planted violation must be found, the harmless neighbours must not."""
     failures = []
@@ -306,19 +336,16 @@ def self_test():
             os.makedirs(os.path.join(root, "src", folder))
         for name in (".clang-format", ".clang-tidy", "ruff.toml"):
             shutil.copy(os.path.join(ROOT, name), root)
+        plant(root, versions.RELEASES, Tree(ROOT).text(versions.RELEASES))
         plant(root, ".gitignore", "/build*\n")
         plant(root, "build-quick/compile_commands.json", "[]")
         plant(root, "src/base/table.cpp", "// p\nvoid Table::Row::clear() {}\n")
         for rule, name, text, names in PLANTED:
-            path = plant(root, name, text)
-            if not any(names in finding for finding in rule(Tree(root))):
+            if not any(names in finding for finding in findings_with(rule, root, name, text)):
                 failures.append(f"{rule.__name__} does not see {text.strip()[:60]!r} in {name}")
-            os.remove(path)
         for rule, name, text in HARMLESS:
-            path = plant(root, name, text)
-            if found := rule(Tree(root)):
+            if found := findings_with(rule, root, name, text):
                 failures.append(f"{rule.__name__} objects to {name}: {found}")
-            os.remove(path)
     return failures
 
 

@@ -55,8 +55,6 @@ TEST_SUITE("mirror/router") {
     CHECK(route_oci("GET", "/v2/tags/list/tags/list")->repository == "tags/list");
   }
 
-  TEST_CASE("the absolute form of a proxy client is understood") {}
-
   TEST_CASE("other methods are unsupported, other paths unknown") {
     for (const char* method : {"PUT", "POST", "DELETE", "PATCH", "OPTIONS", "get"}) {
       CHECK(route_oci(method, "/v2/").error() == MirrorError::method_unsupported);
