@@ -24,15 +24,8 @@ configure() {
   fi
 }
 
-# compile DIR TARGETS...: prints only the compiler's errors.
-compile() {
-  local dir=$1 log=build/compile-${1##*/}.log
-  mkdir -p build
-  if ! ninja -C "$dir" -j "$jobs" "${@:2}" >"$log" 2>&1; then
-    grep -v '^\[[0-9]*/[0-9]*\] [CL]' "$log" | tail -80 >&2
-    exit 1
-  fi
-}
+# compile DIR TARGETS...: prints only the progress and the compiler's errors.
+compile() { python3 dev.d/run_ninja.py "$1" "$jobs" "${@:2}" || exit 1; }
 
 configure_main() {
   dev.d/setup.sh || exit 1
@@ -48,7 +41,7 @@ configure_quick() {
 
 compile_with_notice() {
   if [ ! -e "$1/waggled" ]; then
-    echo "build: the first one takes some minutes; build/compile-$1.log shows the progress" >&2
+    echo "build: the first one takes some minutes; build/compile-$1.log has the compiler's output" >&2
   fi
   compile "$@"
 }

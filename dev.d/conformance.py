@@ -56,6 +56,8 @@ def check(results):
 def main():
     results = []
     for path in sys.argv[1:]:
+        if not os.path.exists(path):
+            sys.exit(f"conformance: {path} is missing; run ./dev test and ./dev test --rest first")
         with open(path) as file:
             results += json.load(file)
     found = check(results)

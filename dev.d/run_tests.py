@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`./dev test [name]`: Meson's tests (case by case where they are doctest programs), then the end-to-end
-cases; the ten slowest, and one last line `N passed, N failed`."""
+cases; the ten slowest, the retries, and one last line `N passed, N failed`."""
 
 import argparse
 import concurrent.futures
@@ -16,8 +16,12 @@ import tempfile
 import time
 
 import conformance
+import downloaded_clients
+from progress import Progress
+from run_ninja import run_ninja
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+QUICK_CASES = os.path.join(ROOT, "tests", "e2e", "quick-cases.txt")
 
 
 @dataclasses.dataclass
@@ -26,6 +30,7 @@ class Case:
     status: str  # passed | failed | skipped
     seconds: float
     details: str = ""
+    retries: int = 0
 
 
 @dataclasses.dataclass
@@ -145,13 +150,15 @@ def run_meson_tests(build, name, jobs, only="", without="", seconds_max=0, skipp
     cases = []
     chosen = [program for program in programs(build, seconds_max)
               if only in ("", program.name) and program.name not in without.split(",")]
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+    with Progress("unit tests and scenarios") as progress, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         work = [share for program in chosen for share in shares(program, name, skipped)]
-        for found in pool.map(lambda share: run_program(share[0], name, share[1]), work):
+        for done, found in enumerate(pool.map(lambda share: run_program(share[0], name, share[1]), work), 1):
             for case in found:
                 if case.status == "failed":
+                    progress.clear()
                     show_failure(case)
             cases += found
+            progress.state = f"{done} of {len(work)} groups, {len(cases)} cases"
     return cases
 
 
@@ -162,30 +169,65 @@ def show_failure(case):
     sys.stdout.flush()
 
 
-def run_e2e(name):
+def run_e2e(*arguments):
     with tempfile.NamedTemporaryFile("r", suffix=".json") as report:
-        subprocess.run([sys.executable, os.path.join(ROOT, "tests", "e2e", "run.py"), name or "",
-                        "--json", report.name], check=False)
+        subprocess.run([sys.executable, os.path.join(ROOT, "tests", "e2e", "run.py"), "--json", report.name,
+                        *arguments], check=False)
         content = report.read()
     if not content:
         return [Case("e2e: the runner", "failed", 0)]
-    return [Case(entry["name"], entry["status"], entry["seconds"]) for entry in json.loads(content)]
+    return [Case(entry["name"], entry["status"], entry["seconds"], entry["reason"], entry["retries"])
+            for entry in json.loads(content)]
 
 
-def run_e2e_while_compiling(build, name, jobs):
+def missing_installer(case):
+    return downloaded_clients.installer_for(case.details) if case.status == "skipped" else None
+
+
+def run_quick_e2e():
+    """A listed case that lacks a downloaded client fails. As a skipped one it would run in no stage of CI."""
+    cases = run_e2e("--only", QUICK_CASES)
+    for case in filter(missing_installer, cases):
+        case.status, case.details = "failed", f"it needs a downloaded client; remove it from {QUICK_CASES}"
+        show_failure(case)
+    return cases
+
+
+def run_named_e2e(name):
+    """Installs only the clients for which cases were skipped, and runs those cases again."""
+    cases, tried = run_e2e("--", name), set()
+    while lacking := [case for case in cases if missing_installer(case) not in (None, *tried)]:
+        installers = set(map(missing_installer, lacking))
+        downloaded_clients.install(sorted(installers))
+        tried |= installers
+        with tempfile.NamedTemporaryFile("w") as names:
+            print(*(case.name for case in lacking), sep="\n", file=names, flush=True)
+            cases = [case for case in cases if case not in lacking] + run_e2e("--only", names.name)
+    return cases
+
+
+def run_chosen_e2e(options):
+    if options.name:
+        return run_named_e2e(options.name)
+    if options.quick:
+        return run_quick_e2e()
+    downloaded_clients.install(downloaded_clients.INSTALLERS)
+    return run_e2e("--without", QUICK_CASES) if options.rest else run_e2e()
+
+
+def run_e2e_while_compiling(build, options):
     """The end-to-end cases mostly wait, so the other tests are compiled on their idle processor time. The kernel shares
     processors between sessions (autogroup) whatever a process's priority is, so the session's is lowered too."""
-    ninja = ["ninja", "-C", build, "-j", str(jobs)]
+    ninja = ["ninja", "-C", build, "-j", str(options.jobs)]
     idle = ["chrt", "--idle", "0", "sh", "-c", 'echo 19 2>/dev/null >/proc/$$/autogroup; exec "$@"', "sh"]
     with subprocess.Popen([*idle, *ninja], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                           start_new_session=True) as background:
         try:
-            cases = run_e2e(name)
+            cases = run_chosen_e2e(options)
         finally:
             background.send_signal(signal.SIGINT)
-    rest = subprocess.run(ninja, capture_output=True, text=True, errors="replace")
-    if rest.returncode != 0:
-        sys.exit("the tests do not compile:\n" + rest.stdout[-8000:])
+    if not run_ninja(build, options.jobs, []):
+        sys.exit("the tests do not compile")
     return cases
 
 
@@ -203,6 +245,10 @@ def main():
     parser.add_argument("name", nargs="?", default="")
     parser.add_argument("--build", default="build-quick")
     parser.add_argument("--no-e2e", action="store_true")
+    part = parser.add_mutually_exclusive_group()
+    part.add_argument("--all", action="store_true", help="every end-to-end case")
+    part.add_argument("--quick", action="store_true", help="of the end-to-end cases, only those of quick-cases.txt")
+    part.add_argument("--rest", action="store_true", help="only the end-to-end cases that --quick leaves out")
     parser.add_argument("--compile", action="store_true", help="only the end-to-end programs are built yet")
     parser.add_argument("--program", default="", help="only the test program of this name")
     parser.add_argument("--without-program", default="", help="all test programs but these, joined by commas")
@@ -218,15 +264,17 @@ def main():
     if options.without_cases:
         with open(options.without_cases) as file:
             left_out = [line for line in file.read().splitlines() if not line.startswith("#")]
-    e2e_cases = run_e2e_while_compiling(build, options.name, options.jobs) if options.compile else None
-    cases = run_meson_tests(build, options.name, options.jobs, options.program, options.without_program,
-                            options.program_seconds, left_out)
-    passed = sum(case.status == "passed" for case in cases)
-    failed = sum(case.status == "failed" for case in cases)
-    print(f"cases in {options.build}: {passed} passed, {failed} failed")
+    e2e_cases = run_e2e_while_compiling(build, options) if options.compile else None
+    cases = []
+    if not options.rest:
+        cases = run_meson_tests(build, options.name, options.jobs, options.program, options.without_program,
+                                options.program_seconds, left_out)
+        passed = sum(case.status == "passed" for case in cases)
+        failed = sum(case.status == "failed" for case in cases)
+        print(f"cases in {options.build}: {passed} passed, {failed} failed", flush=True)
     if not options.no_e2e:
-        cases += run_e2e(options.name) if e2e_cases is None else e2e_cases
-    if not (options.name or options.no_e2e or options.program or options.without_program):
+        cases += run_chosen_e2e(options) if e2e_cases is None else e2e_cases
+    if not (options.name or options.no_e2e or options.quick or options.rest or options.program or options.without_program):
         cases.append(run_conformance(cases))
     if options.json:
         with open(options.json, "w") as file:
@@ -236,6 +284,11 @@ def main():
         print("slowest:")
     for case in slowest:
         print(f"  {case.seconds:8.3f} s  {case.name}")
+    if not options.no_e2e:
+        retries = [case.name for case in cases for _ in range(case.retries)]
+        print(f"retries: {len(retries)}", *retries, sep="\n  ")
+    if failures := [case.name for case in cases if case.status == "failed"]:
+        print("failed:", *failures, sep="\n  ")
     count = {status: sum(case.status == status for case in cases) for status in ("passed", "failed", "skipped")}
     if not count["passed"] + count["failed"]:
         print(f"no test matches {options.name!r}" if options.name else "no test was run")

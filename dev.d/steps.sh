@@ -3,6 +3,7 @@
 
 passed=0
 failed=0
+retries=()
 
 # step TITLE COMMAND...: adds the command's last `N passed, N failed` line to the totals. A command that prints no such
 # line counts as one test.
@@ -12,6 +13,7 @@ step() {
   printf '\n== %s\n' "$title"
   ("${@:2}") 2>&1 | tee "$log" || status=$?
   last=$(grep -E '^[0-9]+ passed, [0-9]+ failed' "$log" | tail -1) || true
+  mapfile -t -O ${#retries[@]} retries < <(sed -n 's/^RETRY \(.*\) ([0-9.]* s).*/\1/p' "$log")
   rm -f "$log"
   if [[ $last =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed ]]; then
     passed=$((passed + BASH_REMATCH[1]))
@@ -26,8 +28,10 @@ step() {
   printf '== %s: %d s%s\n' "$title" $((SECONDS - began)) "$verdict"
 }
 
-# Prints the totals; fails if any step failed.
+# Prints the retries of end-to-end cases and the totals; fails if any step failed.
 finish_steps() {
-  printf '\n%d passed, %d failed\n' $passed $failed
+  printf '\nretries: %d\n' ${#retries[@]}
+  if [ ${#retries[@]} != 0 ]; then printf '  %s\n' "${retries[@]}"; fi
+  printf '%d passed, %d failed\n' $passed $failed
   [ $failed = 0 ]
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the end-to-end cases: `run.py [name] [--list] [--jobs N] [--repeat N] [--json FILE]`; one PASS, FAIL or SKIP line each."""
+"""Runs the end-to-end cases: `run.py [name] [options]`; one PASS, FAIL or SKIP line each, and then the retries."""
 
 import argparse
 import importlib
@@ -11,6 +11,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 
+from harness.case_lists import listed_names  # noqa: E402
 from harness.cases import CASES  # noqa: E402
 from harness.cluster import ROOT  # noqa: E402
 from harness.process import end_in_order  # noqa: E402
@@ -31,11 +32,21 @@ def default_jobs():
     return 1 if {"WAGGLE_SOAK", "WAGGLE_SANITIZED"} & set(os.environ) else min(len(os.sched_getaffinity(0)), 8)
 
 
+def choose(cases, options):
+    names = {name for name, _ in cases}
+    wanted = listed_names(options.only, names) if options.only else names
+    unwanted = listed_names(options.without, names) if options.without else ()
+    return [(name, function) for name, function in cases if options.name in name and name in wanted and name not in unwanted]
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("name", nargs="?", default="", help="only cases whose name contains this")
     parser.add_argument("--list", action="store_true")
-    parser.add_argument("--json", help="write the results there")
+    parser.add_argument("--only", metavar="FILE", help="only the cases that this file lists, such as quick-cases.txt")
+    parser.add_argument("--without", metavar="FILE", help="leave out the cases that this file lists")
+    parser.add_argument("--no-skips", action="store_true", help="a case that would be skipped fails")
+    parser.add_argument("--json", help="write the results and the retries there")
     parser.add_argument("--jobs", type=int, default=default_jobs(), help="cases at once (default: %(default)s)")
     parser.add_argument("--repeat", type=int, default=1, help="run each case so many times")
     options = parser.parse_args()
@@ -44,22 +55,34 @@ def main():
     end_in_order()
     os.environ.setdefault("WAGGLE_BUILD", os.path.join(ROOT, "build-quick"))
 
-    chosen = [entry for entry in load_cases() if options.name in entry[0]]
+    cases = load_cases()
+    try:
+        chosen = choose(cases, options)
+    except (OSError, ValueError) as error:
+        parser.error(str(error))
     if options.list:
         print("\n".join(name for name, _ in chosen))
         return 0
     if not chosen and not options.json:  # with --json, other kinds of tests may match
         parser.error(f"no case matches {options.name!r}; see --list")
-    results = []
+    results, retries = [], []
     for result in run_cases(chosen * options.repeat, options.jobs, CASE_SECONDS_MAX):
+        if options.no_skips and result.status == "skipped":
+            result.status = "failed"
+        if result.status == "repeated":
+            retries.append(result.name)
+        else:
+            results.append({"name": result.name, "status": result.status, "seconds": result.seconds, "reason": result.reason,
+                            "retries": result.retries})
         word = {"passed": "PASS", "skipped": "SKIP", "failed": "FAIL", "repeated": "RETRY"}[result.status]
         reason = f"  {result.reason}\n" if result.reason else ""
-        print(f"{word} {result.name} ({result.seconds:.1f} s)\n{result.output}{reason}", end="", flush=True)
-        if result.status != "repeated":
-            results.append({"name": result.name, "status": result.status, "seconds": result.seconds})
+        progress = f"{len(results)}/{len(chosen) * options.repeat}"
+        print(f"{word} {result.name} ({result.seconds:.1f} s) [{progress}]\n{result.output}{reason}", end="", flush=True)
     if options.json:
         with open(options.json, "w") as file:
             json.dump(results, file)
+    else:
+        print(f"retries: {len(retries)}", *retries, sep="\n  ")
     return 1 if any(result["status"] == "failed" for result in results) else 0
 
 

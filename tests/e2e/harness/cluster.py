@@ -68,7 +68,7 @@ class Node:
     def waggle(self, *words):
         """One `waggle` command against this node's unix socket."""
         return subprocess.run([program("waggle"), "--api", self.socket, *words], capture_output=True, text=True,
-                              timeout=30, env=process.clean_environment())
+                              timeout=30, env=process.program_environment())
 
     def start(self, env=None):
         self.process = self._scratch.start(self.name, [program("waggled"), "--config", self.config_path], env=env)

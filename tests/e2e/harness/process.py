@@ -13,6 +13,8 @@ import time
 
 _PR_SET_PDEATHSIG = 1
 DAEMON_STOP_SECONDS_MAX = 70  # waggled drains for up to 60 s
+_PROGRAMS = ("waggled", "waggle", "waggle-csi")
+_allocator_variables = {}
 
 
 class Timeout(AssertionError):
@@ -55,6 +57,17 @@ def clean_environment():
     return {name: value for name, value in os.environ.items() if not name.startswith(("WAGGLE_", "AWS_"))}
 
 
+def poison_freed_memory():
+    """From now on glibc overwrites what waggle's programs allocate and free, so that a use of either shows. Its cache of
+    small blocks would bypass that. The runner of cases calls this; benchmarks do not."""
+    _allocator_variables.update(MALLOC_PERTURB_="165", GLIBC_TUNABLES="glibc.malloc.tcache_count=0")
+
+
+def program_environment():
+    """clean_environment() for waggle's own programs."""
+    return {**_allocator_variables, **clean_environment()}
+
+
 def die_with_parent(number=signal.SIGKILL):
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, number)
 
@@ -67,10 +80,12 @@ class Process:
         self.is_end_expected = False  # the test has killed it, or has taken its exit code
         # The kernel ties the death signal to the starting *thread*, so only the main one may ask for it.
         in_main = threading.current_thread() is threading.main_thread()
+        is_ours = any(os.path.basename(str(arg)) in _PROGRAMS for arg in args)
+        inherited = program_environment() if is_ours else clean_environment()
         with open(log, "ab") as out:
             self._child = subprocess.Popen(
                 [str(arg) for arg in args], stdin=subprocess.DEVNULL, stdout=out, stderr=out,
-                env={**clean_environment(), **(env or {})}, cwd=cwd, start_new_session=True, pass_fds=pass_fds,
+                env={**inherited, **(env or {})}, cwd=cwd, start_new_session=True, pass_fds=pass_fds,
                 preexec_fn=die_with_parent if in_main else None)
 
     @property

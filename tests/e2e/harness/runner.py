@@ -14,7 +14,7 @@ import traceback
 from .cases import Context, ExcessTraffic, Skip
 from .cluster import ROOT
 from .namespace import isolate_process
-from .process import Scratch, die_with_parent
+from .process import Scratch, die_with_parent, poison_freed_memory
 
 TRIES_MAX = 3
 
@@ -26,6 +26,7 @@ class Result:
     seconds: float
     reason: str
     output: str
+    retries: int  # the tries before this one
 
 
 def _outcome(name, function, seconds_max, may_repeat):
@@ -74,6 +75,7 @@ class _Try:
     def _run(self, sender, seconds_max):
         os.setpgid(0, 0)  # Ctrl-C reaches the case once, through stop(), so its clean-up is not interrupted
         die_with_parent(signal.SIGTERM)
+        poison_freed_memory()
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         for stream in (sys.stdout, sys.stderr):
             os.dup2(self._output.fileno(), stream.fileno())
@@ -102,7 +104,7 @@ class _Try:
                 status, reason = "failed", "the case's process ended without a result"
             self._child.join()
             self._output.seek(0)
-            return Result(self._name, status, time.monotonic() - self._began, reason, self._output.read())
+            return Result(self._name, status, time.monotonic() - self._began, reason, self._output.read(), self._number - 1)
 
 
 def run_cases(cases, jobs, seconds_max):

@@ -5,11 +5,11 @@ import subprocess
 
 from ..cases import expect_equal
 from ..cluster import merged, program
-from ..process import clean_environment, stop_daemons, wait_for
+from ..process import program_environment, stop_daemons, wait_for
 
 
 def environment(node, token=""):
-    plain = {name: value for name, value in clean_environment().items() if not name.startswith(("HF_", "HUGGING_"))}
+    plain = {name: value for name, value in program_environment().items() if not name.startswith(("HF_", "HUGGING_"))}
     return {**plain, "HF_HOME": node.home, "HF_TOKEN": token}
 
 

@@ -1,0 +1,66 @@
+"""The runner of these cases: lists of cases, retries, skips and the programs' environment."""
+
+import json
+import pathlib
+import subprocess
+import sys
+
+from harness.case_lists import listed_names
+from harness.cases import CASES, case, expect, expect_equal
+from harness.cluster import ROOT
+from harness.mock_registry import MockRegistry
+
+HERE = pathlib.Path(ROOT, "tests", "e2e")
+SAMPLE_RUNNER = """
+import pathlib, sys, run
+from harness.cases import Skip, expect_copies
+mark = pathlib.Path(sys.argv.pop(1))
+def passes_every_second_time(_):
+    if not mark.exists():
+        mark.touch()
+        expect_copies(2, "a blob")
+    mark.unlink()
+def skips(_):
+    raise Skip("no client")
+run.load_cases = lambda: [("a: passes", lambda _: None), ("a: repeats", passes_every_second_time), ("b: skips", skips)]
+sys.exit(run.main())
+"""
+
+
+def run_samples(context, *words, status=0):
+    done = subprocess.run([sys.executable, "-c", SAMPLE_RUNNER, f"{context.scratch.path}/mark", *words], cwd=HERE, check=False,
+                          capture_output=True, text=True, timeout=60)
+    expect_equal(done.returncode, status, f"{words}: {done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
+
+
+@case("each line of the lists of cases names one case")
+def _(_context):
+    for file in ("quick-cases.txt", "thread-cases.txt"):
+        expect(listed_names(HERE / file, {name for name, _ in CASES}), f"{file} is empty")
+
+
+@case("a list divides the cases, and a line that names none or several is refused")
+def _(context):
+    listed = pathlib.Path(context.scratch.path, "list")
+    listed.write_text("# a comment\n\na: pass\n")
+    expect_equal(run_samples(context, "--list", "--only", listed), "a: passes\n", "the listed cases")
+    expect_equal(run_samples(context, "--list", "--without", listed), "a: repeats\nb: skips\n", "the others")
+    for line, count in (("c: ", 0), ("a: ", 2)):
+        listed.write_text(line)
+        expect(f"list:1: {count} cases" in run_samples(context, "--only", listed, status=2), line)
+
+
+@case("retries are counted and named at the end, and --no-skips fails a skipped case")
+def _(context):
+    expect_equal(run_samples(context).splitlines()[-2:], ["retries: 1", "  a: repeats"], "the last lines")
+    report = pathlib.Path(context.scratch.path, "report")
+    run_samples(context, "--no-skips", "--json", report, status=1)
+    expect_equal({row["name"]: (row["status"], row["retries"]) for row in json.loads(report.read_text())},
+                 {"a: passes": ("passed", 0), "a: repeats": ("passed", 1), "b: skips": ("failed", 0)}, "the report")
+
+
+@case("daemons run with an allocator that overwrites freed memory")
+def _(context):
+    (node,) = context.cluster(MockRegistry(context.scratch), 1).nodes
+    expect(b"MALLOC_PERTURB_=" in pathlib.Path(f"/proc/{node.process.pid}/environ").read_bytes(), "MALLOC_PERTURB_ is not set")
