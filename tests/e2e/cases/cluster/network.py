@@ -78,10 +78,11 @@ def _(context):
         node.start()
     for node in nodes[:3]:
         wait_members(node, {"n1", "n2", "n3"} - {node.name})
-    began = time.monotonic()
+    nodes[3].host.count(rounds="output ip daddr 239.255.79.47 udp dport 7947")
     nodes[3].start()
     wait_members(nodes[0], {"n2", "n3", "n4"})
-    expect(time.monotonic() - began < 6, "the newcomer took longer than a few rounds")
+    rounds = nodes[3].host.counted()["rounds"]  # a node that is alone asks the group once a second
+    expect(0 < rounds <= 6, f"the newcomer asked the group {rounds} times")
 
 
 @case("fresh chunks reach all by multicast")

@@ -4,7 +4,6 @@ import hashlib
 import http.client
 import os
 import threading
-import time
 
 from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.clients import http_get, http_request
@@ -12,6 +11,9 @@ from harness.image import MIB
 from harness.overlaybd import TAR_HEADER, Layer
 from harness.process import wait_for
 from harness.store import Store, allow, blobs_url
+
+CHUNK = 256 * 1024
+NO_DEADLINE = {"mirror": {"first_byte": "1h"}}  # a request that waits for it outlasts the case
 
 
 def layer(store, content, form="/docker/registry/v2/blobs/sha256/{short}/{hex}/data"):
@@ -49,14 +51,15 @@ def expect_range(answer, content, first, last, what):
 def _(context):
     store, content = Store(context.scratch), os.urandom(20 * MIB + 4321)
     path, digest = layer(store, content)
-    node, other = nodes(context, store, 2)
+    node, other = nodes(context, store, 2, NO_DEADLINE)
     size = len(content)
     expect_range(ask(node, store.url(path), 0, 0), content, 0, 0, "size")
     for first, length in ((size - 4096, 4096), (17 * MIB + 17, 70000), (MIB - 100, 200)):
-        began = time.monotonic()
+        before = store.hits()
         expect_range(ask(node, store.url(path), first, first + length - 1), content, first, first + length - 1,
                      f"cold at {first}")
-        expect(time.monotonic() - began < 2.5, f"cold at {first}: {time.monotonic() - began:.1f} s")
+        sent = [count for _, _, count in store.requests[before:]]
+        expect(len(sent) <= 2 and sum(sent) <= 2 * CHUNK, f"cold at {first}: the store sent more than the range's chunks: {sent}")
     whole = http_get(blobs_url(node, store.url(path)))
     expect(whole.status == 200 and whole.body == content, f"the whole: {whole.status}")
     wait_for(lambda: (node.api(f"blobs/{digest}") or {}).get("complete"), 20, "the blob is complete")
@@ -95,17 +98,16 @@ def _(context):
 
 
 @case("an expired signature answers 403, a missing blob 404, and a fresh URL works at once")
-@alone
 def _(context):
     store, content = Store(context.scratch), os.urandom(3 * MIB)
     path, _ = layer(store, content)
-    node = nodes(context, store, 1)[0]
+    node = nodes(context, store, 1, NO_DEADLINE)[0]
     for attempt in range(2):
-        began = time.monotonic()
+        before = store.hits()
         answer = ask(node, store.url(path, "expired"), 0, 0)
         expect_equal(answer.status, 403, f"expired, attempt {attempt}: {answer.body!r}")
         expect(b"=expired" not in answer.body, f"{answer.body!r}")
-        expect(time.monotonic() - began < 3, "at once")
+        expect_equal(store.hits() - before, 1, "requests before the refusal was passed on")
         expect_equal(ask(node, store.url(path.replace("/data", "").replace("sha256", "gone/sha256")), 0, 0).status, 404,
                      "missing")
     expect_range(ask(node, store.url(path), 7, 77), content, 7, 77, "with a fresh URL")

@@ -2,7 +2,6 @@
 
 import http.client
 import json
-import time
 
 from harness.cases import alone, case, expect, expect_equal
 from harness.clients import Containerd, Skopeo, http_get, http_request
@@ -11,6 +10,7 @@ from harness.image import MIB
 from harness.process import wait_for
 
 NS = "?ns=registry.test"
+NO_DEADLINE = {"first_byte": "1h"}  # a request that waits for anything outlasts the case
 
 
 def one_node(context, *layer_sizes, config=None):
@@ -104,13 +104,19 @@ def _(context):
     expect_oci_error(http_get(f"{node.mirror}/v2/{image.repo}/blobs/sha256:xyz{NS}"), 400, "malformed digest")
 
 
+def expect_fallback(node, cause):
+    wait_for(lambda: any(event["type"] == "fallback" and cause in str(event) for event in node.api("recent")["events"]), 10,
+             f"a fallback with the cause {cause!r}")
+
+
 @case("on_miss: not_found answers 404 at once and asks upstream for no blob")
-@alone
 def _(context):
-    registry, image, node = one_node(context, 2 * MIB, config={"mirror": {"on_miss": "not_found"}})
-    began = time.monotonic()
+    registry, image, node = one_node(context, 2 * MIB, config={"mirror": {"on_miss": "not_found", **NO_DEADLINE},
+                                                               "upstream": {"idle_timeout": "1h"}})
+    registry.faults.silent = True
     expect_oci_error(http_get(blob_url(node, image, image.biggest)), 404, "a blob that nobody holds")
-    expect(time.monotonic() - began < 1, "at once")
+    expect_fallback(node, "no node holds it")
+    registry.faults.silent = False
     registry.settle()
     expect_equal(registry.log.blob_bytes(), 0, "upstream blob bytes")
 
@@ -120,13 +126,13 @@ def _(context):
 def _(context):
     registry = context.registry()
     image = context.image(registry, MIB)
-    cluster = context.idle_cluster(registry, 1, {"cluster": {"join": ["127.0.0.1:9"]}})
+    cluster = context.idle_cluster(registry, 1, {"cluster": {"join": ["127.0.0.1:9"]}, "mirror": NO_DEADLINE})
     node = cluster.nodes[0].start()
     wait_for(node.alive, 10, "the listeners are up")
     expect(not node.ready(), "it is not ready without any peer")
-    began = time.monotonic()
     expect_oci_error(http_get(blob_url(node, image, image.biggest)), 404, "a blob before it is ready")
-    expect(time.monotonic() - began < 1, "fast")
+    expect(not node.ready(), "the answer waited until the node was ready")
+    expect_fallback(node, "still starting")
     node.wait_ready(20)
     expect_equal(http_get(blob_url(node, image, image.biggest)).status, 200, "the same blob once it is ready")
 
