@@ -7,6 +7,7 @@ Prints `PASS name` or `FAIL name` for each check, the findings below a failure, 
 import json
 import os
 import re
+import subprocess
 import sys
 from collections import Counter
 from pathlib import Path
@@ -165,6 +166,11 @@ def check_readme_size(root):
     return [f"README.md has {size} bytes"] if size >= README_BYTES_LIMIT else []
 
 
+def check_speed_chart(root):
+    ran = subprocess.run([sys.executable, root / "bench/jobs/chart.py", "--check"], capture_output=True, text=True)
+    return [ran.stderr.strip()] if ran.returncode else []
+
+
 CHECKS = {
     "relative links and their anchors resolve": check_links,
     "every mentioned page exists": check_mentioned_pages,
@@ -173,6 +179,7 @@ CHECKS = {
     "every metric is documented": check_metrics_documented,
     "every documented metric is exported": check_metrics_exist,
     "the chart's README lists exactly the chart's values": check_chart_values,
+    "the README's speed chart is what the recorded results give": check_speed_chart,
     f"the README is under {README_BYTES_LIMIT} bytes": check_readme_size,
 }
 

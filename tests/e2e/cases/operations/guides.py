@@ -34,7 +34,8 @@ NOT_RUN = [
     ("bare-metal.md", r"tar -xzf|/usr/lib/waggle/uninstall", "needs a package build", "package: the tarball brings"),
     ("bare-metal.md", r"apt-get install|dev\.d/msgpack|meson setup", "a whole build takes minutes",
      "install: two nodes pull as an unprivileged user"),
-    ("bare-metal.md", r"waggle drain --stay && systemctl", "needs systemd, and more nodes than replicas",
+    ("operations.md", r"kubectl ", "needs Kubernetes", None),
+    ("operations.md", r"waggle drain --stay && systemctl", "needs systemd, and more nodes than replicas",
      "replica_drain: drain --stay leaves a node running"),
     ("huggingface.md", r"python -c 'from transformers", "only the soak installs transformers",
      "hub_real_model: transformers loads"),
@@ -52,6 +53,7 @@ NOT_RUN = [
     ("runtimes.md", r"echo 'machine|enroot ", "Debian 12 has no enroot", "pull_logins: enroot pulls from a mirror port"),
     ("runtimes.md", r"(HTTP_PROXY=\S+ )?ollama ", "needs a registry of models", "pull_answers: Ollama pulls a model"),
     ("slurm.md", r"", "needs Slurm; `./dev soak publications` runs these very scripts", None),
+    ("tutorial.md", r"", "starts its own nodes", "tutorial: its commands lead to a shared pull"),
 ]
 
 STORE, SITE = "10.0.0.8", "10.0.0.9"
@@ -192,7 +194,9 @@ def _(context):
     def run(machine, page, before=""):
         return machine.start(page, f"{before}\n{left.pop(page)}")
 
+    first.write("/home/user/checkpoint/weights", b"step 1")
     check_readme(first, output_of(run(first, "README.md")))
+    expect_file(first, "/home/user/copy/weights", b"step 1")
     expect_file(first, "/home/user/model.gguf", WEIGHTS["model.gguf"])
     first.path("/home/user/model.gguf").unlink()  # the S3 guide fetches it again
     shard = tar_with("sample.txt", b"the first sample")
