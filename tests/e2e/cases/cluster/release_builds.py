@@ -3,16 +3,15 @@
 WAGGLE_RELEASE_BUILD names the directory with the release's waggled and waggle. The directory's name is the release's commit;
 dev.d/release.sh prints such a directory."""
 
+import functools
 import json
 import os
 import subprocess
 
 from harness.cases import Skip, expect_equal
-from harness.cluster import program
+from harness.cluster import ROOT, program
 from harness.operations.commands import environment
 from harness.process import clean_environment, wait_for
-
-VERSIONS = {"8e7604b": (0, 1, 0), "f09dcbf5": (0, 2, 0), "b47d5917": (0, 3, 0)}
 
 
 class Build:
@@ -48,8 +47,11 @@ def release_commit():
     return os.path.basename(release_directory())
 
 
+@functools.cache
 def release_version():
-    return VERSIONS[release_commit()]
+    """By its commit, because some releases print the version of the one before."""
+    versions = dict(map(str.split, execute(f"{ROOT}/dev.d/release.sh", "--versions").stdout.splitlines()))
+    return tuple(map(int, versions[release_commit()].split(".")))
 
 
 def needs_release(version, feature):

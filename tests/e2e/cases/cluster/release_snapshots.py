@@ -149,7 +149,12 @@ def check_mounts(context, writer, reader):
     hf_cache = context.scratch.dir("hf-cache")
     writer.must(node, "mount", MODEL, hf_cache, "--layout", "hf-cache")
     files[hf_cache] = hashes_in(hf_cache)
-    if writer.waggled == builds()[1].waggled:
+    if release_version() >= (0, 4, 0):
+        joint = context.scratch.dir("joint")
+        site.hub.add("org/adapter", model_files())
+        writer.must(node, "mount", MODEL, joint, "--layout", "hf-cache", "--with", "hf:org/adapter")
+        files[joint] = hashes_in(joint)
+    if release_version() >= (0, 4, 0) or writer.waggled == builds()[1].waggled:
         wait_for(lambda: all(row["snapshot"] for row in rows(writer, node).values()), 20, "the last separate segment is deleted")
     mounted, listed = mounts(writer, node), rows(writer, node)
     expect_equal(sorted(mounted), sorted(files), "the mounts")

@@ -138,6 +138,10 @@ class Tour:
                  f"{bench} pull IMAGE", f"{bench} scan IMAGE", f"{bench} random IMAGE",
                  *(f"containerd --config HOME/config.toml {verb}" for verb in ("show", "apply", "show", "revert")),
                  *(f"overlaybd --file HOME/overlaybd.json {verb}" for verb in ("show", "apply", "show", "revert"))]
+        if release_version() >= (0, 4, 0):
+            write(f"{self._scratch.dir('files', 'docker')}/daemon.json", json.dumps({"pidfile": f"{home}/none"}))
+            lines += [f"docker --config HOME/docker/daemon.json {verb}" for verb in ("show", "apply", "show", "revert")]
+            lines.append("jobs cancel 12345")
         self.commands(lines)
         doctor = "--json doctor --config CONFIG --containerd-config HOME/config.toml --containerd-root HOME"
         self.facts.update(f"doctor checks {finding['check']}" for finding in self.command(doctor)[0]["findings"])
@@ -192,6 +196,13 @@ class Tour:
             self.request("GET", "OPS/api/v1/" + path)
         self.commands(["umount HOME/mounted"])
 
+    def use_publications(self):
+        write(self._filled("HOME/weights"), "weights")
+        self.commands(["publish HOME/weights waggle://a", "publish HOME/weights waggle://a --all --keep 1",
+                       "publish HOME/missing waggle://b", "warm waggle://a", "warm waggle://missing", "who-has waggle://a",
+                       "get waggle://a -o HOME/copy", "mount waggle://a HOME/published"])
+        self.commands(["umount HOME/published"])
+
     def scrape(self):
         for node in (self._node, self._other):
             self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.MULTILINE))
@@ -207,6 +218,8 @@ class Tour:
             self.operate()
         if release_version() >= (0, 3, 0):
             self.use_names()
+        if release_version() >= (0, 4, 0):
+            self.use_publications()
         self.ask_routes(openapi)
         self.run_verbs()
         self.scrape()
