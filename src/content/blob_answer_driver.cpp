@@ -1,11 +1,15 @@
 // Sending a blob, or a range of it, and counting what was sent.
 #include "content/blob_answer_driver.hpp"
 
+#include "base/io/descriptor_driver.hpp"
 #include "base/limits.hpp"
 #include "content/ready_file_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <algorithm>
+#include <vector>
+
+#include <fcntl.h>
 
 namespace waggle::mirror {
 namespace {
@@ -64,6 +68,38 @@ content::Async<content::BodyPart> next_for_client(HttpExchange* exchange,
       exchange, reader, patience, [=](content::Deadline by) { return reader->next(rest, by); });
 }
 
+/// Parts that stay valid while their reader goes on.
+class HeldParts {
+ public:
+  /// Reads all of the range. The last part is not copied, so the reader must not be used again.
+  content::Async<void> gather(HttpExchange* exchange, content::BlobReader* reader,
+                              Patience patience, ByteRange rest) {
+    for (;;) {
+      const auto read = co_await next_for_client(exchange, reader, patience, rest);
+      if (!read) co_return read.error();
+      content::BodyPart& part = parts_.emplace_back(*read);
+      if (part.size == rest.size()) co_return Result<void>();
+      if (part.descriptor < 0) {
+        part.memory = copies_.emplace_back(to_bytes(part.memory));
+      } else {
+        part.descriptor = files_.emplace_back(::fcntl(part.descriptor, F_DUPFD_CLOEXEC, 0)).get();
+        if (part.descriptor < 0) co_return MirrorError::unavailable;
+      }
+      rest.first += part.size;
+      if (patience.gap) patience.first_byte = std::chrono::steady_clock::now() + *patience.gap;
+    }
+  }
+
+  [[nodiscard]] bool has_next() const { return taken_count_ < parts_.size(); }
+  [[nodiscard]] content::BodyPart next() { return parts_.at(taken_count_++); }
+
+ private:
+  std::vector<content::BodyPart> parts_;
+  std::vector<Bytes> copies_;
+  std::vector<Descriptor> files_;
+  std::size_t taken_count_ = 0;
+};
+
 }  // namespace
 
 std::string cut_cause(std::uint64_t sent_bytes, boost::system::error_code error) {
@@ -76,6 +112,7 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
                                     Patience patience, const std::function<bool()>* must_stop) {
   SentBody sent;
   content::ReadyFile file(*reader);
+  HeldParts held;
   const bool may_stop = must_stop != nullptr && *must_stop;
   for (ByteRange rest = range; rest.first <= rest.last; rest.first = range.first + sent.bytes) {
     if (may_stop && sent.bytes > 0 && (*must_stop)()) break;
@@ -83,7 +120,14 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
         may_stop ? std::min(rest.size(), limits::extent_bytes) : rest.size();
     const auto ready = file.next({rest.first, rest.first + bytes - 1});
     Result<content::BodyPart> part = ready.value_or(content::BodyPart{});
-    if (!ready) {
+    if (!ready && !exchange->begun() && range.size() <= patience.whole_bytes_max) {
+      const auto gathered = co_await held.gather(exchange, reader, patience, range);
+      sent.error = gathered.error();
+      if (!gathered) break;
+    }
+    if (held.has_next()) {
+      part = held.next();
+    } else if (!ready) {
       const TimePoint asked = steady_now();
       part = co_await next_for_client(exchange, reader, patience, rest);
       sent.error = part.error();

@@ -48,6 +48,9 @@ struct Patience {
   /// From then on, the wait for the first byte ends with a timeout once the origin has failed, and
   /// the reader is canceled.
   content::Deadline if_origin_failed = content::no_deadline;
+  /// A body of up to this size begins only when all of it is there, so that a failure gets a
+  /// status.
+  std::uint64_t whole_bytes_max = 0;
 };
 
 struct SentBody {
@@ -129,6 +132,8 @@ class BlobAnswer {
   /// For a client without a fallback. From now on each wait lasts `silence_max`, and `first_byte`
   /// applies only if the origin has failed.
   void wait_longer(Duration silence_max);
+  /// See Patience::whole_bytes_max.
+  void send_whole_up_to(std::uint64_t bytes) { patience_.whole_bytes_max = bytes; }
   /// Ends the account and hands it over.
   void report();
 

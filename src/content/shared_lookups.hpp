@@ -47,6 +47,11 @@ class SharedLookups {
   static constexpr std::string_view segment_prefix = "segment:";
   /// Of the values that nodes hold for such a name, the one with the greatest media type counts.
   static constexpr std::string_view ordered_prefix = "ordered:";
+  /// Such a name says which registry owns a login. That cannot be asked again, so it is never
+  /// evicted. It stays on this node.
+  static constexpr std::string_view login_prefix = "login:";
+  /// False if keep() takes no further name with login_prefix.
+  [[nodiscard]] virtual bool has_room_for_logins() const { return true; }
   /// Records the value for last().
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
   /// The value that a node kept last, however long ago. Does no I/O.

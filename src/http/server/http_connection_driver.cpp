@@ -9,6 +9,7 @@
 #include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
+#include "http/server/reset_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
 
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -142,6 +143,7 @@ asio::awaitable<void> HttpConnection::run() {
     if (!goes_on) break;
   }
   set_state(ConnectionTable::State::busy);
+  if (!closed_ && !is_body_unfinished()) set_resets(false);
   if (is_retired_ && request.is_tls && !cut && !has_unread_body()) co_await flush_tls();
   is_finished_ = true;
   if (is_retired_ && shared_->on_finished) shared_->on_finished();
@@ -151,6 +153,12 @@ asio::awaitable<void> HttpConnection::run() {
 
 void HttpConnection::set_state(ConnectionTable::State state) {
   if (!closed_) shared_->admission->set_state(ticket_.id, state);
+}
+
+void HttpConnection::set_resets(bool resets) {
+  if (std::exchange(resets_, resets) == resets) return;
+  if (tls_resets_) return tls_resets_->store(resets);
+  set_reset_on_close(socket.native_handle(), resets);
 }
 
 void HttpConnection::release_buffers() {
@@ -172,8 +180,10 @@ bool HttpConnection::start_tls() {
   error_code error;
   auto sending = std::make_shared<bool>();
   tls_sending_ = sending;
-  auto plain = shared_->tls->accept(Descriptor(socket.release(error)),
-                                    shared_->config.certificate->context(), std::move(sending));
+  tls_resets_ = std::make_shared<std::atomic<bool>>(false);
+  auto plain =
+      shared_->tls->accept(Descriptor(socket.release(error)),
+                           shared_->config.certificate->context(), std::move(sending), tls_resets_);
   if (plain) socket.assign(Socket::protocol_type(AF_UNIX, 0), plain->get(), error);
   if (plain && !error) {
     static_cast<void>(plain->release());
@@ -225,7 +235,7 @@ void HttpConnection::take_request() {
   request.is_http_1_0 = message.version() < 11;
   expects_continue_ = !request.is_http_1_0 && iequals(request.header("Expect"), "100-continue");
   keep_alive_ = !request.is_http_1_0 && message.keep_alive() && !is_ending() && !is_refused();
-  begun = cut = chunked_ = bodiless_ = false;
+  begun = cut = client_checks_length = chunked_ = bodiless_ = false;
   remaining_ = 0;
   head_text_.clear();
 }
@@ -305,7 +315,8 @@ asio::awaitable<void> HttpConnection::finish_answer() {
   if (chunked_ && !request.is_http_1_0)
     head_text_ += "0\r\n\r\n";  // behind a head that may still wait
   const auto flushed = co_await flush_head(false);
-  if (!flushed) cut = true;
+  cut = !flushed;
+  if (flushed) chunked_ = false;
 }
 
 asio::awaitable<void> HttpConnection::refuse(unsigned status, std::string_view message) {
@@ -370,10 +381,10 @@ asio::awaitable<LaneReturn> HttpConnection::visit_lane(LaneLoan loan) {
         });
       });
   auto back = co_await gate.wait(std::chrono::steady_clock::time_point::max());
+  if (back->broken) close();
   lent_ = -1;
   error_code ignored;
   if (closed_) socket.close(ignored);
-  if (back->broken) close();
   co_return *std::move(back);
 }
 
@@ -408,8 +419,10 @@ void HttpConnection::close() {
   shared_->admission->remove_connection(ticket_.id);
   error_code ignored;
   if (lent_ < 0) {
+    if (!is_body_unfinished()) set_resets(false);
     socket.close(ignored);
   } else {
+    if (resets_ && !tls_resets_) reset_now(lent_);
     ::shutdown(lent_, SHUT_RDWR);  // the lane sees it and returns
   }
   note_client_gone();
@@ -558,6 +571,8 @@ void HttpConnection::begin(HttpResponseHead head) {
   if (!keep_alive_) append_header(head_text_, "Connection", "close");
   head_text_ += "\r\n";
   if (bodiless_) chunked_ = false;
+  const bool ends_by_close = chunked_ && request.is_http_1_0;
+  if (is_body_unfinished()) set_resets(ends_by_close || !client_checks_length);
   if (!bodiless_ && remaining_ >= unpaced_bytes_min)
     send_unpaced_on_loopback(socket.native_handle());
 }
@@ -584,10 +599,7 @@ asio::awaitable<Result<void>> HttpConnection::write(ByteView bytes) {
   if (closed_ || client_gone) co_return MirrorError::canceled;
   if (bodiless_ || bytes.empty()) co_return boost::system::in_place_value;
   const bool framed = chunked_ && !request.is_http_1_0;
-  if (!chunked_) {
-    WAGGLE_ASSERT(bytes.size() <= remaining_);
-    remaining_ -= bytes.size();
-  }
+  WAGGLE_ASSERT(chunked_ || bytes.size() <= remaining_);
   const std::string before = framed ? chunk_header(bytes.size()) : std::string();
   const std::string_view after = framed ? "\r\n" : "";
   const std::array<asio::const_buffer, 4> buffers = {asio::buffer(head_text_), asio::buffer(before),
@@ -599,6 +611,7 @@ asio::awaitable<Result<void>> HttpConnection::write(ByteView bytes) {
   head_text_.clear();
   note_sending();
   if (error) co_return error;
+  if (!chunked_) remaining_ -= bytes.size();
   co_return boost::system::in_place_value;
 }
 

@@ -71,6 +71,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   HttpRequest request;
   bool begun = false;
   bool cut = false;
+  bool client_checks_length = false;
   bool client_gone = false;
   std::function<void()> client_gone_callback;
   bool repeats = false;  ///< the request has the target of the one before, and lanes exist
@@ -107,6 +108,10 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   boost::asio::awaitable<void> flush_tls();
   boost::asio::awaitable<void> linger();
   void expire();
+  [[nodiscard]] bool is_body_unfinished() const {
+    return begun && !bodiless_ && (chunked_ || remaining_ > 0);
+  }
+  void set_resets(bool resets);
   boost::asio::awaitable<Result<void>> flush_head(bool more_follows);
   boost::asio::awaitable<LaneReturn> visit_lane(LaneLoan loan);
   /// Until something else is asked, a lane answers.
@@ -131,6 +136,9 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   std::optional<RequestBodyDecoder> body_;  ///< once read_some() was called
   bool expects_continue_ = false;
   std::weak_ptr<void> tls_sending_;  ///< see TlsTerminator::accept()
+  /// A close sends a reset. It stays on between responses, which saves two system calls for each.
+  bool resets_ = false;
+  TlsTerminator::ResetFlag tls_resets_;  ///< null without TLS
   Watchdog watchdog_;
   boost::asio::cancellation_signal client_watch_;
   int lent_ = -1;  ///< the socket's descriptor while a lane has it, which must stay open

@@ -99,9 +99,12 @@ class HttpExchange {
   [[nodiscard]] bool repeats() const;
   /// As long as this client asks for this target, in whatever ranges, it may be answered so.
   void offer(FileOffer offer);
-  /// Closes the connection when the handler returns: the only way to say that a begun body cannot
+  /// Resets the connection when the handler returns: the only way to say that a begun body cannot
   /// be completed.
   void cut();
+  /// For a client that checks the length of a body, and may resume it only after a normal close. A
+  /// cut then sends no reset. @pre the response has not begun
+  void cut_without_reset();
 
   /// Called once, on the server's thread, when the client closes its side before the handler
   /// returned. Replaces the previous one; an empty function removes it.

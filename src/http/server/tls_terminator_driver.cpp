@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "http/server/reset_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -30,11 +31,12 @@ using boost::system::error_code;
 class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
  public:
   TlsRelay(const asio::any_io_executor& executor, TlsTerminator::Timeouts timeouts,
-           std::shared_ptr<void> sending)
+           std::shared_ptr<void> sending, TlsTerminator::ResetFlag resets)
       : client_(executor),
         server_(executor),
         timeouts_(timeouts),
         sending_(std::move(sending)),
+        resets_(std::move(resets)),
         watchdog_(executor, [this] { close(); }) {}
 
   void start(Descriptor client, Descriptor server, SSL_CTX* context) {
@@ -142,6 +144,8 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
         wait(server_, Socket::wait_read);
         return false;
       }
+      if (const bool resets = *resets_; std::exchange(is_reset_set_, resets) != resets)
+        set_reset_on_close(client_.socket.native_handle(), resets);
       if (size <= 0) {
         end_output();
         return true;
@@ -167,6 +171,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
 
   void end_output() {
     output_.has_ended = true;
+    if (is_reset_set_) return close();
     sending_.reset();
     SSL_shutdown(tls_.get());
     ERR_clear_error();
@@ -210,6 +215,8 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
   Side server_;
   TlsTerminator::Timeouts timeouts_;
   std::shared_ptr<void> sending_;
+  TlsTerminator::ResetFlag resets_;
+  bool is_reset_set_ = false;
   Watchdog watchdog_;
   std::unique_ptr<SSL, decltype(&SSL_free)> tls_{nullptr, &SSL_free};
   Direction input_;
@@ -222,7 +229,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
 }  // namespace
 
 Result<Descriptor> TlsTerminator::accept(Descriptor client, const std::shared_ptr<SSL_CTX>& context,
-                                         std::shared_ptr<void> sending) {
+                                         std::shared_ptr<void> sending, ResetFlag resets) {
   std::array<int, 2> ends{};
   if (::fcntl(client.get(), F_SETFL, O_NONBLOCK) != 0 ||
       ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0) {
@@ -230,8 +237,9 @@ Result<Descriptor> TlsTerminator::accept(Descriptor client, const std::shared_pt
   }
   const asio::any_io_executor executor = threads_.next();
   post_task(executor, [executor, context, timeouts = timeouts_, outer = std::move(client),
-                       inner = Descriptor(ends[0]), sending = std::move(sending)]() mutable {
-    std::make_shared<TlsRelay>(executor, timeouts, std::move(sending))
+                       inner = Descriptor(ends[0]), sending = std::move(sending),
+                       resets = std::move(resets)]() mutable {
+    std::make_shared<TlsRelay>(executor, timeouts, std::move(sending), std::move(resets))
         ->start(std::move(outer), std::move(inner), context.get());
   });
   return Descriptor(ends[1]);

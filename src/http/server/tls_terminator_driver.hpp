@@ -9,6 +9,7 @@
 
 #include <openssl/types.h>
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 
@@ -22,6 +23,9 @@ class TlsTerminator {
     Duration write{};  ///< a client that takes no byte for so long is disconnected
   };
 
+  /// While it is true, the end of the server's output is a TCP reset, without TLS's close_notify.
+  using ResetFlag = std::shared_ptr<std::atomic<bool>>;
+
   /// @pre thread_count > 0
   TlsTerminator(const boost::asio::any_io_executor& home, std::size_t thread_count,
                 Timeouts timeouts)
@@ -33,7 +37,7 @@ class TlsTerminator {
   /// @return a non-blocking Unix socket that stands for the client, or the system's error
   [[nodiscard]] Result<Descriptor> accept(Descriptor client,
                                           const std::shared_ptr<SSL_CTX>& context,
-                                          std::shared_ptr<void> sending);
+                                          std::shared_ptr<void> sending, ResetFlag resets);
 
  private:
   IoThreads threads_;

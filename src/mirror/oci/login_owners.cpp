@@ -13,18 +13,20 @@
 namespace waggle::mirror {
 namespace {
 
-/// The last two labels of a registry's name, without the port; all of an address.
-std::string domain_of(const std::string& registry) {
-  if (registry.starts_with('[')) return registry.substr(0, registry.find(']'));
-  std::string host = registry.substr(0, registry.find(':'));
-  const std::size_t last_dot = host.rfind('.');
-  if (last_dot == std::string::npos || last_dot == 0 ||
-      host.find_first_not_of("0123456789.") == std::string::npos)
-    return host;
-  return host.substr(host.rfind('.', last_dot - 1) + 1);
+/// @source Docker's documentation of personal and organization access tokens
+bool has_docker_hub_token(const ClientLogin& login) {
+  const auto credential = parse_authorization(login.authorization);
+  return credential && (credential->password.starts_with("dckr_pat_") ||
+                        credential->password.starts_with("dckr_oat_"));
 }
 
 }  // namespace
+
+bool is_docker_hub(std::string_view registry) {
+  std::string host = "." + canonical_registry(registry.substr(0, registry.find(':')));
+  if (host.ends_with('.')) host.pop_back();
+  return host.ends_with(".docker.io") || host.ends_with(".docker.com");
+}
 
 ClientLogin ClientLogin::parse(std::string authorization, Purpose purpose) {
   const auto credential = parse_authorization(authorization);
@@ -45,28 +47,34 @@ LoginUse LoginOwners::use_at(const ClientLogin& login, const std::string& regist
   if (!login.registry.empty()) return login.registry == asked ? LoginUse::send : LoginUse::withhold;
   if (login.purpose == ClientLogin::Purpose::request)
     return is_guess ? LoginUse::withhold : LoginUse::send;
-  if (const auto owner = kept_.last(name_of(login))) {
-    if (owner->digest == sha256_of(as_bytes(asked))) return LoginUse::send;
-    // A password in the environment may be valid at several registries of one operator.
-    if (login.purpose == ClientLogin::Purpose::mirror || owner->media_type != domain_of(asked))
-      return LoginUse::withhold;
-  }
-  return is_guess ? LoginUse::withhold : LoginUse::if_refused;
+  if (const auto owner = kept_.last(name_of(login)))
+    return owner->digest == sha256_of(as_bytes(asked)) ? LoginUse::send : LoginUse::withhold;
+  // A name without its registry means Docker Hub, which refuses unknown names like private ones.
+  const bool may_be_mistyped = is_docker_hub(asked) && !has_docker_hub_token(login);
+  return is_guess || may_be_mistyped || !kept_.has_room_for_logins() ? LoginUse::withhold
+                                                                     : LoginUse::if_refused;
+}
+
+std::string_view LoginOwners::why_withheld(const ClientLogin& login) const {
+  if (!login.registry.empty() || kept_.last(name_of(login)))
+    return "it belongs to another registry";
+  if (!kept_.has_room_for_logins())
+    return "this node has reached its limit of logins that name no registry";
+  return "it may not be for Docker Hub. Check the image's name, and if that is right";
 }
 
 void LoginOwners::note_accepted(const ClientLogin& login, const std::string& registry) {
   WAGGLE_ASSERT(login.purpose != ClientLogin::Purpose::request && login.registry.empty());
   const std::string name = name_of(login);
   if (kept_.last(name)) return;
-  const std::string owner = canonical_registry(registry);
-  const std::string domain = login.purpose == ClientLogin::Purpose::mirror ? "" : domain_of(owner);
-  kept_.keep(name, {sha256_of(as_bytes(owner)), 0, domain}, content::SharedLookups::Reach::node);
+  kept_.keep(name, {sha256_of(as_bytes(canonical_registry(registry))), 0, ""},
+             content::SharedLookups::Reach::node);
 }
 
 std::string LoginOwners::name_of(const ClientLogin& login) const {
   std::array<std::byte, 16> hash{};
   blake2b(hash, as_bytes(login.authorization), key_.view());
-  return "login:" + to_hex(hash);
+  return std::string(content::SharedLookups::login_prefix) + to_hex(hash);
 }
 
 }  // namespace waggle::mirror

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace waggle::mirror {
 
@@ -15,7 +16,6 @@ struct ClientLogin {
   enum class Purpose : std::uint8_t {
     request,  ///< this request's registry
     mirror,   ///< the mirror's host
-    either,   ///< Apptainer sends a stored login and APPTAINER_DOCKER_PASSWORD alike
   };
   std::string authorization{};  ///< as the registry gets it; empty: none
   std::string registry{};       ///< from a user name of the form REGISTRY/USER
@@ -24,6 +24,9 @@ struct ClientLogin {
   /// A login that was given to the mirror's host, with the registry taken off the user name.
   [[nodiscard]] static ClientLogin parse(std::string authorization, Purpose purpose);
 };
+
+/// True for every name and port of Docker Hub.
+[[nodiscard]] bool is_docker_hub(std::string_view registry);
 
 enum class LoginUse : std::uint8_t {
   send,
@@ -41,6 +44,8 @@ class LoginOwners {
   /// @param is_guess  the name may mean another registry
   [[nodiscard]] LoginUse use_at(const ClientLogin& login, const std::string& registry,
                                 bool is_guess) const;
+  /// Completes "your login was not sent, because". @pre use_at() withholds it, without a guess
+  [[nodiscard]] std::string_view why_withheld(const ClientLogin& login) const;
   /// The registry has refused a request without the login, and granted it with the login.
   void note_accepted(const ClientLogin& login, const std::string& registry);
 

@@ -139,8 +139,10 @@ class OciHandler::Answer final : private OciResponse {
     asking.is_later_range = may_send_parallel_ranges(http.header("User-Agent")) && parsed->digest &&
                             first_offset() > 0 &&
                             !handler_.hints_.may_resume(*parsed->digest, first_offset());
+    asking.defaults_to_docker_hub = is_docker_hub(config_.default_registry);
     request_ = PullRequest::of(*std::move(parsed), std::move(asking), sent_authorization(),
                                handler_.tokens_, wall_seconds());
+    if (client().checks_length()) exchange_.cut_without_reset();
     return request_.route.kind == Route::Kind::ping ? answer_ping() : make_attempts();
   }
 

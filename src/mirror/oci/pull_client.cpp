@@ -78,9 +78,12 @@ PullClient::PullClient(ClientRequest request, const Route& route)
     : request_(std::move(request)),
       name_(route.name),
       fallback_(request_.is_later_range ? Fallback::none : fallback_of(request_.kind, route)) {
-  // A script that pulls from the default registry gets its tokens from that registry.
+  // A script that pulls from the default registry gets its tokens from that registry. Docker Hub's
+  // challenge is not passed on, because a client would answer it with its login for the mirror.
+  const bool hides_challenge =
+      request_.defaults_to_docker_hub && !request_.has_authorization && !mirror_challenge().empty();
   const bool is_script = request_.kind == ClientKind::other && !request_.has_mirror_token &&
-                         route.kind != Route::Kind::ping;
+                         route.kind != Route::Kind::ping && !hides_challenge;
   logs_in_at_mirror_ =
       route.naming == Route::Naming::prefix || (route.naming == Route::Naming::none && !is_script);
 }
@@ -115,6 +118,10 @@ unsigned PullClient::status_of(boost::system::error_code error) const {
   if (is_refused_by_policy(error) || is_unauthorized(error)) return 403;
   if (error == MirrorError::timeout) return 504;
   return error == MirrorError::not_ready ? 503 : 502;
+}
+
+bool PullClient::checks_length() const {
+  return fallback_ == Fallback::certain || !may_be_script(kind());
 }
 
 bool PullClient::logs_in_at_ping() const {

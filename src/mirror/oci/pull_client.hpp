@@ -43,6 +43,7 @@ struct ClientRequest {
   bool is_local = false;          ///< on this machine, so a password does not cross a network
   std::string mirror_url{};       ///< "scheme://host:port" as the client sees it; may be empty
   bool is_later_range = false;    ///< see may_send_parallel_ranges()
+  bool defaults_to_docker_hub = false;  ///< by `mirror.default_registry`
 };
 
 class PullClient {
@@ -80,6 +81,9 @@ class PullClient {
   /// takes many upstream requests and may outlast a token, and containerd would not use the
   /// registry's CA for a mirror's token server. @pre !logs_in_at_mirror()
   [[nodiscard]] std::string registry_challenge(AuthChallenge challenge) const;
+  /// True for the clients that are built on Go's net/http, which reports a short body. containerd
+  /// resumes after that error, but not after a reset.
+  [[nodiscard]] bool checks_length() const;
   /// True if the client's ranges are parts of a whole download, however short they are.
   [[nodiscard]] bool reads_whole_blobs() const {
     return kind() == ClientKind::containerd || kind() == ClientKind::ollama;

@@ -28,9 +28,10 @@ PullRequest PullRequest::of(Route route, ClientRequest client, std::string_view 
   } else if (!token.empty()) {
     request.login = ClientLogin::parse(tokens.open(now, token, route.name), Purpose::mirror);
   } else if (route.kind != Route::Kind::ping) {
+    // Apptainer sends a stored login and APPTAINER_DOCKER_PASSWORD alike, without a token.
     request.login =
         ClientLogin::parse(std::string(authorization),
-                           request.client.logs_in_at_ping() ? Purpose::either : Purpose::request);
+                           request.client.logs_in_at_ping() ? Purpose::mirror : Purpose::request);
   }
   request.route = std::move(route);
   return request;
@@ -64,7 +65,8 @@ std::string PullRequest::login_advice(const std::string& registry,
   if (login.authorization.empty()) return "; if the image is private, " + advice;
   if (owners.use_at(login, registry, false) != LoginUse::withhold)
     return "; " + registry + " did not accept your login for this image";
-  return "; your login was not sent, because it belongs to another registry: " + advice;
+  return "; your login was not sent, because " + std::string(owners.why_withheld(login)) + ": " +
+         advice;
 }
 
 std::string ticket_name(const Route& route) {

@@ -17,6 +17,8 @@ namespace asio = boost::asio;
 constexpr const char* resolve_hint = "request a new URL: this one's signature may have expired";
 
 constexpr std::uint64_t sparse_range_bytes_max = 4 * limits::MiB;
+/// overlaybd repeats a read after an error status, with a new signature, but not after a cut.
+constexpr std::uint64_t whole_range_bytes_max = limits::MiB;
 
 struct BlobsError {
   unsigned status = 503;
@@ -50,7 +52,9 @@ class OverlaybdAnswer final : private BlobAnswer {
       : BlobAnswer(exchange, config.first_byte, config.on_served),
         store_(store),
         upstream_(upstream),
-        config_(config) {}
+        config_(config) {
+    send_whole_up_to(whole_range_bytes_max);
+  }
 
   asio::awaitable<void> run() {
     const auto& request = exchange_.request();
@@ -163,8 +167,9 @@ class OverlaybdAnswer final : private BlobAnswer {
       note_first_byte();
       begin(size, range);
     };
+    const Patience whole{.whole_bytes_max = whole_range_bytes_max};
     const SentBody sent =
-        co_await send_body(&exchange_, reader.get(), body, std::move(on_first_bytes));
+        co_await send_body(&exchange_, reader.get(), body, std::move(on_first_bytes), whole);
     served_.body_bytes = sent.bytes;
     if (sent.error && exchange_.begun()) cut(sent.is_client_gone ? error_code() : sent.error);
     co_return sent.error;

@@ -23,7 +23,9 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
       is_shared_(settings.is_shared),
       kept_(writer, settings.journal_path, limits::names_per_origin_max),
       kept_segments_(writer, settings.journal_path + "-segments", segment_names_max),
+      kept_logins_(writer, settings.journal_path + "-logins", login_names_max),
       timer_(executor, asio::steady_timer::time_point::max()) {
+  if (kept_logins_.all().empty()) adopt_logins();
   core_.on_app(AppKind::lookups, [this](const NodeId& from, ByteView payload) {
     if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
     drain();
@@ -32,6 +34,16 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
   if (!is_shared_) return;
   spawn(executor, announce_kept_names(&kept_));
   spawn(executor, announce_kept_names(&kept_segments_));
+}
+
+// The file has only hashes of names, so a login is recognised by its value: a digest, no size, and
+// a domain at most. Another name of that shape does no harm, because it is never looked up there.
+void ClusterLookups::adopt_logins() {
+  for (const auto& [key, name] : kept_.all()) {
+    if (name.value.size == 0 && name.value.digest != Digest() &&
+        name.value.media_type.find_first_of(", /") == std::string::npos)
+      kept_logins_.insert(name, true);
+  }
 }
 
 void ClusterLookups::begin(std::string_view name, Duration wait_max, Turn turn) {
@@ -57,6 +69,10 @@ void ClusterLookups::finish(std::string_view name,
 
 void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value, Reach reach) {
   const KeptName kept{key_of(name), wall_ms(), value};
+  if (name.starts_with(login_prefix)) {
+    if (has_room_for_logins()) kept_logins_.insert(kept, true);
+    return;
+  }
   KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
   const auto known = names.all().find(kept.key);
   const bool is_new = known == names.all().end() || known->second.value != value;
@@ -135,6 +151,10 @@ bool ClusterLookups::outranks(std::string_view name, const content::NamedBlob& v
 
 std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) const {
   const std::uint64_t key = key_of(name);
+  if (name.starts_with(login_prefix)) {
+    const auto login = kept_logins_.all().find(key);
+    return login == kept_logins_.all().end() ? std::nullopt : std::optional(login->second.value);
+  }
   auto value = is_shared_ ? indexed(key) : std::nullopt;
   const KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
   // The index may have an older segment than the directory has told this node.

@@ -27,6 +27,7 @@ class ClusterLookups final : public content::SharedLookups {
  public:
   /// 2 TiB of full segments. Up to twice as many are in memory, at 200 bytes each.
   static constexpr std::size_t segment_names_max = 262'144;
+  static constexpr std::size_t login_names_max = 262'144;
 
   struct Settings {
     std::string cluster_name;
@@ -40,6 +41,9 @@ class ClusterLookups final : public content::SharedLookups {
 
   void begin(std::string_view name, Duration wait_max, Turn turn) override;
   void finish(std::string_view name, const std::optional<content::SharedAnswer>& answer) override;
+  [[nodiscard]] bool has_room_for_logins() const override {
+    return kept_logins_.all().size() < login_names_max;
+  }
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
   [[nodiscard]] std::vector<content::NamedBlob> pinned(std::string_view name) const override;
@@ -58,6 +62,8 @@ class ClusterLookups final : public content::SharedLookups {
   void on_segment_kept(std::function<void(std::uint64_t)> kept) { segment_kept_ = std::move(kept); }
 
  private:
+  /// Copies the logins that release 0.4.0 has kept among the other names.
+  void adopt_logins();
   [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
   [[nodiscard]] std::optional<content::NamedBlob> indexed(std::uint64_t key) const;
   [[nodiscard]] std::uint64_t first_slot_key(std::string_view name) const;
@@ -82,6 +88,7 @@ class ClusterLookups final : public content::SharedLookups {
   bool is_shared_;
   KeptNames kept_;
   KeptNames kept_segments_;
+  KeptNames kept_logins_;
   std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
   Pins pins_;

@@ -23,9 +23,9 @@ KeptNames::KeptNames(StateWriter& writer, std::string path, std::size_t names_ma
   was_damaged_ = !loaded;
 }
 
-void KeptNames::insert(const KeptName& name) {
+void KeptNames::insert(const KeptName& name, bool must_sync) {
   remember(name);
-  journal_.append(encode_kept_name(name));
+  journal_.append(encode_kept_name(name), must_sync);
 }
 
 void KeptNames::remember(const KeptName& name) {

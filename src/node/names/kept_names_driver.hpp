@@ -20,7 +20,7 @@ class KeptNames {
   /// @param writer  must outlive the object  @param names_max  beyond this the oldest name goes
   KeptNames(StateWriter& writer, std::string path, std::size_t names_max);
 
-  void insert(const KeptName& name);
+  void insert(const KeptName& name, bool must_sync = false);
   [[nodiscard]] const std::map<std::uint64_t, KeptName>& all() const { return names_; }
   /// True if the file was damaged or unreadable, so that names may be missing.
   [[nodiscard]] bool was_damaged() const { return was_damaged_; }

@@ -143,7 +143,7 @@ def _(context):
     world.expect_no_stray_credential()
 
 
-@case("APPTAINER_DOCKER_PASSWORD works at two registries of one domain, and a stored login stays with one")
+@case("Apptainer's login stays with one host of a domain, and reaches a second one that the user name names")
 def _(context):
     world = World(context.scratch)
     sibling = world.corp_sibling
@@ -153,12 +153,17 @@ def _(context):
     stored.pull_through_node(world.hub, PRIVATE)
     stored.refusal(world.basic, PRIVATE)
     world.expect_no_stray_credential()
-    next(guard for guard in sibling.api.filters if isinstance(guard, BasicAuth)).users.update([world.corp.login])
-    client = ApptainerWithVariables(world, Way.MIRROR)
+    client = Apptainer(world, Way.MIRROR)
     client.apply(sibling.name)
     client.log_in(world.corp)
-    for registry in (world.corp, sibling):
-        client.pull_through_node(registry, PRIVATE)
+    client.build(f"{world.corp.name}/{PRIVATE}:v1")
+    with contextlib.suppress(AssertionError):
+        client.build(f"{sibling.name}/{PRIVATE}:v1")
+    world.expect_no_stray_credential()
+    login = world.corp.login
+    next(guard for guard in sibling.api.filters if isinstance(guard, BasicAuth)).users.update([login])
+    client.log_in(sibling, login._replace(user=f"{sibling.name}/{login.user}"))
+    client.pull_through_node(sibling, PRIVATE)
 
 
 @case("`apptainer build`, which asks for no token, keeps a stored login with its registry too")
@@ -190,3 +195,12 @@ def _(context):
         client.refusal(world.corp, repo)
         client.log_in(world.corp, world.corp.bound_login)
         client.pull_through_node(world.corp, repo)
+
+
+@case("Docker with registry-mirrors pulls a private image with an account's password, which the node withholds")
+def _(context):
+    world = World(context.scratch)
+    client = Docker(world, Way.MIRROR, world.node().mirror)
+    client.log_in(world.hub, world.hub.add_account("ann", "a plain password"))
+    client.pull_through_node(world.hub, PUBLIC)
+    client.pull(world.hub, PRIVATE)

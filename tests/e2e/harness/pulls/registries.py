@@ -40,7 +40,8 @@ class _Registry:
 
     def __init__(self, serve, name, *aliases):
         self.name, self._label = name, name.partition(".")[0]
-        self.login = Login(f"{self._label}-user", f"{self._label}-{os.urandom(6).hex()}")
+        prefix = "dckr_pat_" if name == "docker.io" else f"{self._label}-"  # as Docker Hub's access tokens begin
+        self.login = Login(f"{self._label}-user", prefix + os.urandom(6).hex())
         self.bound_login = Login(f"{name}/{self.login.user}", self.login.password)  # tells a node whose password it is
         self.api, self.storage = serve(name, *aliases), serve(f"{self._label}.storage.test")
         self.servers = [self.api, self.storage]
@@ -89,7 +90,12 @@ class TokenRegistry(_Registry):
         server.filters.append(guard)
         self.servers.append(server)
         self._tokens, self._user_tokens = guard.tokens, guard.user_tokens
+        self._users = guard.users
         return guard
+
+    def add_account(self, user, password):
+        self._users[user] = password
+        return Login(user, password)
 
     def spend_anonymous_quota(self):
         """Docker Hub counts a manifest's GET as a pull, but not its HEAD. A user who has logged in has a separate quota."""

@@ -57,6 +57,27 @@ TEST_SUITE("mirror/pull_request") {
     CHECK(desk.plan(desk.request("bob", "b.test/app")) == "b.test= b.test=bob ");
   }
 
+  TEST_CASE("a login without a token is bound to one host and port too") {
+    LoginDesk desk;
+    const auto request = [&](const std::string& host) {
+      return desk.request_with(basic_authorization("ann", "x"), "/v2/" + host + "/app/manifests/v1",
+                               ClientKind::apptainer);
+    };
+    desk.owners.note_accepted(request("a.ac.test").login, "a.ac.test");
+    CHECK(desk.plan(request("a.ac.test")) == "a.ac.test=ann ");
+    CHECK(desk.plan(request("b.ac.test")) == "b.ac.test= ");
+    CHECK(desk.plan(request("a.ac.test_5000")) == "a.ac.test:5000= ");
+  }
+
+  TEST_CASE("Docker Hub gets no unbound login under any of its names") {
+    LoginDesk desk;
+    for (const std::string host :
+         {"docker.io", "registry-1.docker.io", "docker.io_443", "registry.hub.docker.com"})
+      CHECK(desk.plan(desk.request("ann", host + "/app")).find("ann") == std::string::npos);
+    CHECK(desk.plan(desk.request("docker.io/ann", "docker.io/app")) == "docker.io=ann ");
+    CHECK(desk.plan(desk.request("ann", "mydocker.io/app")) == "mydocker.io= mydocker.io=ann ");
+  }
+
   TEST_CASE("a user name can name its registry") {
     LoginDesk desk;
     CHECK(desk.plan(desk.request("A.test_5000/ann", "a.test_5000/app")) == "a.test:5000=ann ");
