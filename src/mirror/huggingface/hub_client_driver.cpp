@@ -131,7 +131,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_description(HubRoute file, H
   if (!answer.record.digest || response->has_linked_tag) co_return answer;
   // A mirror that follows redirects passes on the CDN's ETag, which only looks like a sha256.
   const auto listed = co_await listed_hashes_.find(file, caller, answer.record);
-  if (listed && listed->is_cacheable()) answer.record = *listed;
+  if (listed && (listed->is_cacheable() || listed->entity_tag().empty())) answer.record = *listed;
   co_return answer;
 }
 
@@ -566,7 +566,11 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_document(HubRoute route, Hub
     const content::NamedBlob open_scope{Digest(), 0, *json->is_public ? caller.scope() : ""};
     shared_.keep(public_name(endpoint_, route), open_scope, Reach::cluster);
   }
-  HubDocument document{std::move(json->text), {}};
+  // A copy into a bucket lists a branch with a token, and needs the xet ids. Downloads list a
+  // commit.
+  const bool keeps_xet =
+      route.kind == HubRoute::Kind::tree && caller.is_clients && !is_commit(route.revision);
+  HubDocument document{keeps_xet ? std::move(text) : std::move(json->text), {}};
   if (const std::string next = next_link(response->head.link); !next.empty()) {
     // A mirror before the Hub may name the Hub's own host, or itself with another scheme.
     const std::size_t api = std::min(next.find("/api/" + route.type + "/"), next.size());

@@ -14,11 +14,14 @@ namespace {
 
 using HubValue = nlohmann::ordered_json;
 
-/// @return how many it has erased
+/// Only an LFS file's id lets a client skip the mirror's HEAD. Without `lfs`, the id marks a file
+/// that has no sha256. @return how many it has erased
 // NOLINTNEXTLINE(misc-no-recursion): bounded by json_depth_max
 std::size_t erase_xet_hashes(HubValue& value) {
   if (!value.is_structured()) return 0;
-  std::size_t erased = value.is_object() ? value.erase("xetHash") : 0;
+  std::size_t erased = value.contains("lfs") && value["lfs"].is_object()
+                           ? value.erase("xetHash") + value["lfs"].erase("xetHash")
+                           : 0;
   for (HubValue& member : value) erased += erase_xet_hashes(member);
   return erased;
 }

@@ -24,7 +24,7 @@ struct HubDocument {
 };
 
 struct HubJson {
-  std::string text;               ///< without any member named xetHash
+  std::string text;               ///< without the xetHash of LFS files
   std::string commit;             ///< the top-level "sha", if it is one
   std::optional<bool> is_public;  ///< set if the text says whether it is private and gated
 };

@@ -37,12 +37,18 @@ class FileDescription {
       if (tag.empty() && is_content) tag = head.etag;
       record_.set_entity_tag(tag);
     }
+    // A xet file without a sha256 has its xet id in the ETag, or the git id of its pointer.
+    if (const auto xet_id = head.header("X-Xet-Hash");
+        !xet_id.empty() && (!record_.git_sha1.empty() || record_.entity_tag() == xet_id)) {
+      is_xet_only_ = true;
+      record_.set_entity_tag("");
+    }
     unsigned long long linked = 0;
     if (!size_ && parse_decimal(head.header("X-Linked-Size"), linked)) size_ = linked;
     if (!size_ && is_content && head.content_encoding.empty()) size_ = head.content_length;
   }
   [[nodiscard]] bool is_complete() const {
-    return !record_.commit.empty() && !record_.entity_tag().empty() && size_ &&
+    return !record_.commit.empty() && (is_xet_only_ || !record_.entity_tag().empty()) && size_ &&
            *size_ <= limits::blob_bytes_max;
   }
   [[nodiscard]] bool has_linked_tag() const { return has_linked_tag_; }
@@ -62,6 +68,7 @@ class FileDescription {
   HubRecord record_;
   std::optional<std::uint64_t> size_;
   bool has_linked_tag_ = false;
+  bool is_xet_only_ = false;
 };
 
 }  // namespace

@@ -53,6 +53,8 @@ class HubExchange final : private BlobAnswer {
   }
 
   asio::awaitable<void> run() {
+    if (resumes_after_close(exchange_.request().header("User-Agent")))
+      exchange_.cut_without_reset();
     // Until its index is ready, the node would fetch again what the cluster has.
     for (int i = 0; i < 300 && !store_.ready() && !store_.draining(); ++i)
       co_await sleep_for(std::chrono::milliseconds(10));
@@ -68,7 +70,7 @@ class HubExchange final : private BlobAnswer {
       // Each run of the `hf` command asks for this first, and does not need it.
       co_await refuse(404, {}, "not found");
     } else {
-      co_await proxy(false);
+      co_await proxy(true);
     }
     report();
   }
@@ -119,9 +121,16 @@ class HubExchange final : private BlobAnswer {
     file_ = described->record;
     served_.source = described->source;
     const auto size_rule = hub_size_rule(request.header("User-Agent"), file_.size);
-    if (!file_.is_cacheable() || size_rule == HubSizeRule::needs_xet)
-      co_return co_await proxy(size_rule == HubSizeRule::needs_xet);
-    if (request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
+    if (size_rule == HubSizeRule::needs_xet) co_return co_await proxy(true);
+    // `waggle get` follows no redirect to the CDN, so this node does that for it.
+    const bool is_streamed = !file_.is_cacheable() && file_.size > 0 &&
+                             request.header("User-Agent").starts_with("waggle/");
+    // The xet store does not take the node's token.
+    const bool may_use_xet =
+        !file_.commit.empty() && (caller_.is_clients || caller_.authorization.empty());
+    if (!file_.is_cacheable() && !is_streamed) co_return co_await proxy(may_use_xet);
+    if (!is_streamed &&
+        request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
       co_return begin_without_body(304, file_.size);
     if (request.is_head()) {
       const bool hides_size = size_rule == HubSizeRule::hidden;
@@ -136,7 +145,7 @@ class HubExchange final : private BlobAnswer {
     }
     if (file_.size == 0) co_return begin(0, std::nullopt);
     // No conditional operator in a co_await expression: GCC 12 miscompiles it.
-    if (file_.digest) co_return co_await send_lfs_file(spec, range);
+    if (file_.digest || is_streamed) co_return co_await send_lfs_file(spec, range);
     co_await send_git_file(range);
   }
 
@@ -196,6 +205,9 @@ class HubExchange final : private BlobAnswer {
 
   std::unique_ptr<content::BlobReader> open_lfs_file(const std::optional<RangeSpec>& spec,
                                                      const std::optional<ByteRange>& range) {
+    if (!file_.digest)
+      return store_.pass_through(hub_.origin_of(route_, caller_), content::Protocol::huggingface,
+                                 spec);
     content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
     blob.policy.follow_range(spec, lazy_range_bytes_max);
     const bool reads_footer = blob.policy.lazy && file_.size > kept_footer_file_bytes_max &&
@@ -247,8 +259,9 @@ class HubExchange final : private BlobAnswer {
     served_.status = *status;
     if (route_.kind == HubRoute::Kind::file && !exchange_.request().is_head()) {
       note_failure(content::Failure::Kind::passed_through,
-                   keeps_xet ? "this huggingface_hub needs the xet store for files over 50 GB"
-                             : "the Hub names no sha256 for it; `waggle warm` caches it");
+                   file_.is_cacheable()
+                       ? "this huggingface_hub needs the xet store for files over 50 GB"
+                       : "the Hub names no sha256 for it; `waggle warm` caches it");
     }
   }
 

@@ -60,10 +60,10 @@ HttpResponseHead proxied_head(const UpstreamHead& hub, const HubEndpoint& endpoi
     const std::string lower = to_lower(name);
     if (is_own_header(lower) || (lower == "x-xet-hash" && !options.keeps_xet)) continue;
     if (lower == "location") value = at_mirror(value);
-    if (lower == "link" && !options.keeps_xet) {
+    if (lower == "link") {
       const std::string next = next_link(value);
-      if (next.empty()) continue;
-      value = "<" + at_mirror(next) + ">; rel=\"next\"";
+      if (next.empty() && !options.keeps_xet) continue;
+      if (!next.empty()) value = "<" + at_mirror(next) + ">; rel=\"next\"";
     }
     head.headers.emplace_back(std::move(name), std::move(value));
   }
@@ -112,7 +112,7 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
 
   std::string text;
   const bool is_rewritten = options.rewrite && answer->status == 200;
-  if (is_rewritten || (options.target.starts_with("/api/") &&
+  if (is_rewritten || (!options.keeps_xet && options.target.starts_with("/api/") &&
                        answer->content_type.starts_with("application/json") && !asked.is_head())) {
     const auto error = co_await append_body(request.get(), &text, hub_document_bytes_max);
     if (error && error != MirrorError::too_large) co_return error;

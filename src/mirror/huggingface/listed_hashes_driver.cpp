@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 
 namespace waggle::mirror {
@@ -19,6 +20,12 @@ boost::asio::awaitable<std::optional<HubRecord>> ListedHashes::find(HubRoute fil
     const Duration left = deadline - steady_now();
     if (left <= Duration::zero()) break;
     const auto page = co_await read_page(route, caller, left);
+    const auto entry = page->listing.entries.find(percent_decoded(file.path));
+    if (described.digest && entry != page->listing.entries.end() &&
+        entry->second.xet_id == described.digest->hex()) {
+      described.digest.reset();
+      co_return described;
+    }
     const auto listed = page->listing.answer(file, "");
     if (!listed || listed->record.size > limits::blob_bytes_max) break;
     if (listed->record.status == 200) {

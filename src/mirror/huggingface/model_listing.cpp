@@ -21,7 +21,9 @@ ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::strin
   const auto size = sized.find("size");
   if (size == sized.end() || !size->is_number_unsigned())
     return ModelError{"the Hub lists " + quote_name(path) + " without a size"};
-  const std::string hash = text_in(is_lfs ? *lfs : entry, "oid");
+  // In a "Xet V2" repository a large file has no `lfs`, and its oid is that of a pointer.
+  const bool is_xet_only = !is_lfs && !text_in(entry, "xetHash").empty();
+  const std::string hash = is_xet_only ? "" : text_in(is_lfs ? *lfs : entry, "oid");
   return ModelFile{path, size->get<std::uint64_t>(),
                    is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
 }

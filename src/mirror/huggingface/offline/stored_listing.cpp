@@ -181,7 +181,11 @@ void StoredListing::add_page(std::string_view tree_json) {
     entry.size = listed_number(listed, "size");
     entry.oid = text_in(listed, "oid");
     const auto lfs = listed.find("lfs");
-    if (lfs == listed.end() || !lfs->is_object()) continue;
+    if (lfs == listed.end() || !lfs->is_object()) {
+      entry.xet_id = text_in(listed, "xetHash");
+      if (!entry.xet_id.empty()) entry.oid.clear();
+      continue;
+    }
     entry.lfs_oid = lfs->contains("oid") ? text_in(*lfs, "oid") : "*";
     entry.pointer_size = listed_number(*lfs, "pointerSize");
     if (lfs->contains("size")) entry.size = listed_number(*lfs, "size");

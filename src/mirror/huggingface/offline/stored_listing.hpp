@@ -21,11 +21,12 @@ struct StoredListing {
   struct Entry {
     bool is_directory = false;
     std::uint64_t size = 0;
-    std::string oid;      ///< in git
+    std::string oid;      ///< in git; empty if git has only a pointer to a xet file
     std::string lfs_oid;  ///< empty for a file in git; the Hub may have masked it
     std::uint64_t pointer_size = 0;
     /// The file's sha256, if the Hub has given the file to the listing's maker.
     std::optional<Digest> stored;
+    std::string xet_id{};  ///< of a file that has no other hash; it is not encoded
   };
   struct Answer {
     HubRecord record;

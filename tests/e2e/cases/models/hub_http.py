@@ -73,7 +73,7 @@ def _(context):
     expect(hub.count(port="cdn", status=403) > 0, "no URL was used twice")
 
 
-@case("other routes are proxied with their method, query, token and status, and without xet hashes")
+@case("other routes are proxied with their method, query, token, status and xet ids")
 def _(context):
     hub, repo, node = start(context)
     hub.filters.append(lambda request, proceed: Response(418, {"X-Error-Code": "Teapot"}, b"as it is")
@@ -85,7 +85,7 @@ def _(context):
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
             node.huggingface + "/api/models/org/model/paths-info/main", b"paths=model.safetensors") as response:
         [entry] = json.load(response)
-    expect(entry["lfs"]["oid"] == repo.files()["model.safetensors"].sha256 and "xetHash" not in entry, f"{entry}")
+    expect_equal(entry, repo.entries(repo.resolve(), masked=False)["model.safetensors"], "the entry")
 
 
 @case("a node whose Hugging Face address is taken warns and runs without that mirror")
