@@ -13,7 +13,7 @@ import tempfile
 import time
 
 import linters
-from lint_rules import empty_cases, versions
+from lint_rules import empty_cases, iterators, versions
 from lint_rules import transfer as transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -172,6 +172,12 @@ def rule_one_file_per_class(tree):
             for (_, owner), names in sorted(files.items()) if len(names) > 1]
 
 
+def rule_iterators(tree):
+    """no iterator into a member is used after a co_await"""
+    return [f"{name}:{number}: the container may have changed; copy the element before the co_await"
+            for name in tree.code("src") for number in iterators.used_after_await(without_comments_and_strings(tree.text(name)))]
+
+
 def rule_transfer_state(tree):
     """no class in src/transfer hands out a container mutably"""
     files = {name: tree.text(name) for name in tree.code("src/transfer")}
@@ -258,7 +264,7 @@ def rule_tidy(tree):
     return linters.clang_tidy(tree.root, tree.files)
 
 
-RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_one_file_per_class,
+RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_iterators, rule_one_file_per_class,
          rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_version, rule_empty_cases,
          rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
@@ -279,6 +285,7 @@ PLANTED = (
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
     (rule_spawn, "tests/planted.cpp", "// p\nasio::co_spawn(context, work(), asio::detached);\n", "planted.cpp:2"),
     (rule_spawn, "src/http/planted_driver.cpp", "// p\nco_spawn(executor, work(), [](auto) {});\n", "co_spawn"),
+    (rule_iterators, "src/http/planted_driver.cpp", "// p\nauto a = all_.find(1);\nco_await b();\nc(a->second);\n", "driver.cpp:4"),
     (rule_transfer_state, "src/transfer/planted.hpp", "// p\nclass Table {\n public:\n  std::map<int, int>& rows();\n};\n", "rows"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
     (rule_words, "docs/planted.md", "This is fine " + "for n" + "ow.\n", "planted.md:1"),

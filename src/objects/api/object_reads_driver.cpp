@@ -298,14 +298,16 @@ ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
     : shared_(shared), table_(table), stores_(stores), url_sources_(std::move(url_sources)) {}
 
 asio::awaitable<void> ObjectReads::serve(Call* call) {
-  const auto store = stores_.find(call->request.name.bucket);
-  if (store == stores_.end()) co_return co_await serve_local(call);
+  const auto found = stores_.find(call->request.name.bucket);
+  if (found == stores_.end()) co_return co_await serve_local(call);
+  // A reload may take the store out of the map meanwhile. The store itself lives on.
+  BackingStore* const store = found->second.get();
   const auto counted = shared_.count_as_reader();
-  const auto bypass = co_await serve_cached(call, store->second.get());
+  const auto bypass = co_await serve_cached(call, store);
   if (!bypass) co_return;
   if (!call->exchange->request().is_head() && !bypass->cause.empty())
     note_read_failure(*call, content::Failure::Kind::passed_through, std::string(bypass->cause));
-  co_await store->second->forward(call);
+  co_await store->forward(call);
 }
 
 asio::awaitable<void> ObjectReads::serve_local(Call* call) {
