@@ -25,6 +25,12 @@ base_lib = static_library('waggle_base',
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_include,
   dependencies: [boost_dep.partial_dependency(includes: true, compile_args: true), sodium_dep, crypto_dep])
 
+# A library of its own, so that a new commit compiles one line and links the programs again.
+version_lib = static_library('waggle_version',
+  vcs_tag(command: ['sh', meson.current_source_dir() / 'commit.sh'], fallback: 'unknown',
+    input: 'build_version.cpp.in', output: 'build_version.cpp'),
+  include_directories: src_include, override_options: ['unity=off'], implicit_include_directories: false)
+
 # What drivers link: Asio's declarations everywhere, its bodies (and its TLS) compiled once.
 asio_args = ['-DBOOST_ASIO_SEPARATE_COMPILATION']
 asio_lib = static_library('waggle_asio',

@@ -1,4 +1,5 @@
 // The daemon's command line.
+#include "base/build_version.hpp"
 #include "daemon/process_driver.hpp"
 #include "node/error.hpp"
 
@@ -16,7 +17,7 @@ int run_command_line(int argc, char** argv) {
                "waggled");
   std::string path = "/etc/waggle/waggle.yaml";
   bool check = false;
-  app.set_version_flag("--version", WAGGLE_VERSION);
+  app.set_version_flag("--version", waggle::build_version());
   app.add_option("--config", path, "configuration file (YAML)")->capture_default_str();
   app.add_flag("--check", check,
                "validate the configuration and exit with 0 if it is valid, 2 if not");
