@@ -18,6 +18,7 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'commands/cluster_verbs.cpp',
   'commands/job_verbs.cpp',
   'publish/get_publication_driver.cpp',
+  'publish/link_rules.cpp',
   'publish/local_tree_driver.cpp',
   'publish/publish_verb_driver.cpp',
   'commands/mount_verbs_driver.cpp',
@@ -68,4 +69,4 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
   override_options: control_options, implicit_include_directories: false, dependencies: [handlers_dep, cli11_dep, json_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [handlers_dep, json_dep])
+cli_dep = declare_dependency(link_with: [cli_lib, version_lib], dependencies: [handlers_dep, json_dep])

@@ -1,4 +1,5 @@
 // waggle-csi: the CSI driver for pods' inline volumes.
+#include "base/build_version.hpp"
 #include "csi/services_driver.hpp"
 
 #include <CLI/CLI.hpp>
@@ -18,7 +19,7 @@ int run(int argc, char** argv) {
     return text;
   };
   CLI::App app("waggle-csi: mounts models, artifacts and objects in pods", "waggle-csi");
-  app.set_version_flag("--version", WAGGLE_VERSION);
+  app.set_version_flag("--version", waggle::build_version());
   app.add_option("--endpoint", options.socket, "unix://PATH at which kubelet calls the driver")
       ->required()
       ->transform(socket_path);

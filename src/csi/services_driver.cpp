@@ -1,6 +1,7 @@
 // Checks the arguments that the specification requires, and maps outcomes to its status codes.
 #include "csi/services_driver.hpp"
 
+#include "base/build_version.hpp"
 #include "base/user_text.hpp"
 #include "csi.grpc.pb.h"
 #include "csi/publisher_driver.hpp"
@@ -171,7 +172,7 @@ int serve(const ServiceOptions& options) {
     log_line("cannot listen on " + options.socket + "; check that its directory is writable");
     return 1;
   }
-  log_line(fmt::format("{} {} is listening on {}", driver_name, WAGGLE_VERSION, options.socket));
+  log_line(fmt::format("{} {} is listening on {}", driver_name, build_version(), options.socket));
   constexpr timespec catch_up_period{2, 0};
   while (::sigtimedwait(&signals, nullptr, &catch_up_period) < 0) publisher.catch_up();
   server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(1));

@@ -1,5 +1,6 @@
 // The `waggle` command: options, verbs, exit codes.
 #include "cli/command_line/verbs.hpp"
+#include "base/build_version.hpp"
 #include "base/text.hpp"
 #include "cli/command_line/parser.hpp"
 #include "cli/commands/cluster_verbs.hpp"
@@ -128,6 +129,10 @@ void add_publish(CLI::App& app, const Options& options, int& code) {
   verb->add_option("--keep", publish->keep, "number of versions that stay pinned on this node")
       ->check(CLI::Range(1U, 1000U).description(""))
       ->capture_default_str();
+  verb->add_option(
+          "--links", publish->links,
+          "keep or follow all links that leave the tree (default: follow relative links to files)")
+      ->transform(CLI::IsMember({"keep", "follow"}, CLI::ignore_case));
   verb->callback([&options, &code, publish] { code = run_publish(options, *publish); });
 }
 
@@ -427,7 +432,7 @@ void add_overlaybd(CLI::App& app, const Options& options, OverlaybdOptions& over
 
 int run(int argc, char** argv) {
   CLI::App app("waggle: inspect and control a waggled node", "waggle");
-  app.set_version_flag("--version", WAGGLE_VERSION);
+  app.set_version_flag("--version", waggle::build_version());
   app.require_subcommand(1);
   app.fallthrough();
   Options options;

@@ -1,4 +1,5 @@
-// `waggle get waggle://NAME`: borrows a volume, and copies its tree with the caller's rights.
+// `waggle get waggle://NAME`: borrows a volume that waggled has just verified, and copies its tree
+// with the caller's rights.
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/http_client_driver.hpp"
@@ -7,6 +8,7 @@
 #include "cli/terminal/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "mirror/publications/publication_name.hpp"
 #include "mirror/publications/tree_copy_driver.hpp"
 
 #include <fmt/format.h>
@@ -52,7 +54,7 @@ ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const st
   const auto volume = borrow();
   if (!volume) return ended;
   const std::string path = volume->value("path", "");
-  const auto tree = LocalTree::scan(path);
+  const auto tree = LocalTree::scan(path, {LinkRules::Mode::keep});
   if (!tree)
     return mirror::ModelError{tree.error().message +
                               "; this user must be able to enter waggled's node.data_dir"};
@@ -67,7 +69,12 @@ ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const st
   };
   const auto copied =
       copy_tree(*tree, directory, {.mode = is_public ? 0777U : 0700U, .goes_on = goes_on});
-  if (!borrow()) return ended;
+  const auto afterwards = borrow();
+  if (!afterwards) return ended;
+  if (afterwards->value("damaged_files", 0) > 0)
+    return mirror::ModelError{"a cached file was damaged during the copy, so " +
+                              mirror::quote_name(directory) +
+                              " may have wrong bytes; run the command again"};
   if (!copied) return copied.error();
   return {boost::system::in_place_value, *volume};
 }
@@ -85,8 +92,9 @@ int get_publication(const Options& options, const GetOptions& get) {
   if (const auto outside = mirror::check_outside_volumes(directory); !outside)
     return failed(outside.error().message);
   catch_interruption();
-  // Nothing is mounted there. The name keeps this volume apart from those of other commands.
-  const std::string place = fmt::format("{}/.waggle-get-{:08x}", directory, randombytes_random());
+  // The number keeps this volume apart from those of other commands.
+  const std::string place =
+      fmt::format("{}/{}{:08x}", directory, mirror::copied_volume_prefix, randombytes_random());
   const auto job = run_job(options, "mount",
                            {.what = get.what,
                             .mount = place,

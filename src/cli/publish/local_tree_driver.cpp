@@ -1,8 +1,6 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
-
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,6 +26,26 @@ std::array<std::int64_t, 6> tree_stamp_of(const struct stat& status) {
           status.st_ctim.tv_nsec};
 }
 
+ModelError tree_read_error(const std::string& path, int number = errno) {
+  return {"cannot read " + mirror::quote_name(path) + ": " +
+          std::generic_category().message(number)};
+}
+
+LinkRules::Target link_target_at(const std::string& path) {
+  using Target = LinkRules::Target;
+  std::error_code error;
+  std::filesystem::path real = std::filesystem::canonical(path, error);
+  if (!std::filesystem::is_regular_file(real, error) || ::access(real.c_str(), R_OK) != 0)
+    return Target::other;
+  for (mode_t needed = S_IRGRP | S_IROTH; real.has_relative_path(); real = real.parent_path()) {
+    struct stat status {};
+    if (::stat(real.c_str(), &status) != 0 || (status.st_mode & needed) != needed)
+      return Target::private_file;
+    needed = S_IXGRP | S_IXOTH;
+  }
+  return Target::public_file;
+}
+
 }  // namespace
 
 ModelError LocalTree::changed(const std::string& relative) const {
@@ -35,11 +53,12 @@ ModelError LocalTree::changed(const std::string& relative) const {
           " changed while it was being read; run the command again when its writer has finished"};
 }
 
-ModelResult<LocalTree> LocalTree::scan(const std::string& path) {
+ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules) {
   struct stat status {};
-  if (::stat(path.c_str(), &status) != 0) return mirror::file_error("read", path);
+  if (::stat(path.c_str(), &status) != 0) return tree_read_error(path);
   LocalTree tree;
   tree.root_ = path;
+  tree.rules_ = rules;
   tree.is_file_ = !S_ISDIR(status.st_mode);
   auto added =
       tree.is_file_ ? tree.add(std::filesystem::path(path).filename()) : tree.add_children("");
@@ -59,8 +78,45 @@ ModelResult<void> LocalTree::add_children(const std::string& prefix) {
        !error && child != end; child.increment(error)) {
     if (auto added = add(prefix + child->path().filename().string()); !added) return added;
   }
-  errno = error.value();
-  return error ? mirror::file_error("list", full_path(prefix)) : ModelResult<void>();
+  return error ? tree_read_error(full_path(prefix), error.value()) : ModelResult<void>();
+}
+
+std::vector<std::string> LocalTree::links(LinkRules::Action action) const {
+  std::vector<std::string> paths;
+  for (const auto& [path, taken] : links_) {
+    if (taken == action) paths.push_back(path);
+  }
+  return paths;
+}
+
+LinkRules::Action LocalTree::judge_link(const std::string& relative) const {
+  // A followed directory is a root of its own, because its ".." differs in the publication.
+  std::filesystem::path top = std::filesystem::path(relative).parent_path();
+  while (!top.empty() && !links_.contains(top)) top = top.parent_path();
+  const std::string prefix = top / "";
+  const LinkReach reach =
+      reach_of_link(relative.substr(prefix.size()), [&](const std::string& path) {
+        std::error_code no_link;
+        return std::filesystem::read_symlink(full_path(prefix + path), no_link).string();
+      });
+  return rules_.action_for(reach, [&] { return link_target_at(full_path(relative)); });
+}
+
+ModelResult<void> LocalTree::check_followable(const std::string& relative) const {
+  namespace fs = std::filesystem;
+  const auto refusal = [&](const std::string& cause) {
+    return ModelError{"cannot follow the link " + mirror::quote_name(full_path(relative)) + ": " +
+                      cause + "; remove it, or publish without --links follow"};
+  };
+  std::error_code error;
+  const std::string target = fs::canonical(full_path(relative), error) / "";
+  if (error) return refusal(error.message());
+  for (fs::path above = relative; !above.empty();) {
+    above = above.parent_path();
+    if ((fs::canonical(full_path(above), error) / "").string().starts_with(target))
+      return refusal("it makes a loop");
+  }
+  return {};
 }
 
 ModelResult<void> LocalTree::add(const std::string& relative) {
@@ -72,7 +128,14 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
     return ModelError{mirror::quote_name(path) + " is longer than the limit of 3072 bytes"};
   struct stat status {};
   if (::fstatat(AT_FDCWD, path.c_str(), &status, is_file_ ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
-    return mirror::file_error("read", path);
+    return tree_read_error(path);
+  if (S_ISLNK(status.st_mode)) {
+    const LinkRules::Action action = links_[relative] = judge_link(relative);
+    if (action == LinkRules::Action::follow) {
+      if (auto checked = check_followable(relative); !checked) return checked;
+      if (::stat(path.c_str(), &status) != 0) return tree_read_error(path);
+    }
+  }
   TreeEntry entry{relative, TreeEntry::Kind::directory};
   if (S_ISREG(status.st_mode)) {
     entry.kind = (status.st_mode & 0111) != 0 ? TreeEntry::Kind::executable : TreeEntry::Kind::file;
@@ -98,7 +161,7 @@ ModelResult<Descriptor> LocalTree::open(const TreeEntry& entry) const {
   Descriptor file(::open(full_path(entry.path).c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat status {};
   if (!file.is_open() || ::fstat(file.get(), &status) != 0)
-    return mirror::file_error("read", full_path(entry.path));
+    return tree_read_error(full_path(entry.path));
   // A new hard link changes only the ctime, which check_unchanged() judges.
   const Stamp stamp = tree_stamp_of(status);
   if (!std::equal(stamp.begin(), stamp.begin() + 2, stamps_.at(entry.path).begin()))
@@ -136,7 +199,7 @@ ModelResult<ByteView> LocalTree::read() {
         ::read(file_.get(), &buffer_[filled],
                std::min<std::uint64_t>(buffer_.size() - filled, entry.size - offset_));
     if (count <= 0)
-      return count == 0 ? changed(entry.path) : mirror::file_error("read", full_path(entry.path));
+      return count == 0 ? changed(entry.path) : tree_read_error(full_path(entry.path));
     filled += static_cast<std::size_t>(count);
     offset_ += static_cast<std::uint64_t>(count);
   }
@@ -144,7 +207,7 @@ ModelResult<ByteView> LocalTree::read() {
 }
 
 ModelResult<void> LocalTree::check_unchanged() const {
-  const auto now = scan(root_);
+  const auto now = scan(root_, rules_);
   if (!now) return now.error();
   const auto [before, after] = std::ranges::mismatch(stamps_, now->stamps_);
   if (before == stamps_.end() && after == now->stamps_.end()) return {};

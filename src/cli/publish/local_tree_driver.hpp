@@ -2,20 +2,25 @@
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"
+#include "cli/publish/link_rules.hpp"
 #include "mirror/publications/tree_manifest.hpp"
 
 #include <array>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace waggle::cli {
 
 class LocalTree {
  public:
-  /// Follows a link only if it is the path itself. A file becomes a tree of one entry.
-  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path);
+  /// Always follows a link that is the path itself. A file becomes a tree of one entry.
+  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path,
+                                                           LinkRules rules);
 
   [[nodiscard]] const mirror::TreeManifest& outline() const { return outline_; }
+  /// The paths of the links that were treated so, sorted.
+  [[nodiscard]] std::vector<std::string> links(LinkRules::Action action) const;
   /// Fails if it is not the file that was scanned.
   [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
   /// The next bytes of all files in order; empty at the end. Valid until the next call.
@@ -32,11 +37,16 @@ class LocalTree {
   }
   [[nodiscard]] mirror::ModelResult<void> add(const std::string& relative);
   [[nodiscard]] mirror::ModelResult<void> add_children(const std::string& prefix);
+  [[nodiscard]] LinkRules::Action judge_link(const std::string& relative) const;
+  /// Fails if the link leads nowhere, or to a directory from which the scan would come back to it.
+  [[nodiscard]] mirror::ModelResult<void> check_followable(const std::string& relative) const;
   /// Files of /proc have content although their size is 0.
   [[nodiscard]] bool is_empty(const mirror::TreeEntry& entry) const;
   [[nodiscard]] mirror::ModelError changed(const std::string& relative) const;
 
   std::string root_;
+  LinkRules rules_;
+  std::map<std::string, LinkRules::Action> links_;
   bool is_file_ = false;
   mirror::TreeManifest outline_;
   std::map<std::string, Stamp> stamps_;

@@ -12,6 +12,7 @@ struct PublishOptions {
   NodeCommandOptions command;  ///< the name, and the nodes that get it
   bool is_public = false;
   unsigned keep = 2;
+  std::string links;  ///< "keep", "follow", or empty for the default
 };
 
 [[nodiscard]] int run_publish(const Options& options, const PublishOptions& publish);

@@ -45,9 +45,51 @@ std::optional<nlohmann::ordered_json> upload_tree(const Options& options, const 
   return publication;
 }
 
-mirror::ModelResult<LocalTree> scan_with_progress(const Options& options, const std::string& path) {
-  const Progress progress(options, "listing " + printable_text(path));
-  return LocalTree::scan(path);
+mirror::ModelResult<LocalTree> scan_with_progress(const Options& options,
+                                                  const PublishOptions& publish) {
+  const Progress progress(options, "listing " + printable_text(publish.path));
+  LinkRules rules{.is_public = publish.is_public};
+  if (publish.links == "keep") rules.mode = LinkRules::Mode::keep;
+  if (publish.links == "follow") rules.mode = LinkRules::Mode::follow;
+  return LocalTree::scan(publish.path, rules);
+}
+
+/// "5 links out of the tree ('a', 'b', 'c', ...)"
+std::string outward_links_text(const std::vector<std::string>& paths) {
+  constexpr std::size_t named_max = 3;
+  std::string names;
+  for (std::size_t i = 0; i < std::min(paths.size(), named_max); ++i)
+    names += (i == 0 ? "" : ", ") + mirror::quote_name(paths[i]);
+  return fmt::format("{} link{} out of the tree ({}{})", paths.size(), paths.size() == 1 ? "" : "s",
+                     names, paths.size() > named_max ? ", ..." : "");
+}
+
+/// Tells the user where the version may differ from what they expect. @return the same for --json
+nlohmann::ordered_json report_tree(const LocalTree& tree, const std::string& path) {
+  using Action = LinkRules::Action;
+  const auto followed = tree.links(Action::follow);
+  if (!followed.empty())
+    print_error("followed " + outward_links_text(followed) +
+                " to publish the content; --links keep publishes links as they are");
+  std::string warnings;
+  const auto warn = [&warnings](const std::string& text) {
+    print_error("warning: " + text);
+    warnings += (warnings.empty() ? "" : "; ") + text;
+  };
+  for (const auto& [action, cause] :
+       {std::pair(Action::warn_private, "not every user may read the target"),
+        std::pair(Action::warn_other, "the target is no readable file")}) {
+    if (const auto kept = tree.links(action); !kept.empty())
+      warn(
+          fmt::format("kept {}, which will lead nowhere in a mount: {}; choose with --links follow "
+                      "or --links keep",
+                      outward_links_text(kept), cause));
+  }
+  if (tree.outline().file_count() == 0)
+    warn(mirror::quote_name(path) + " has no files, so the newest version will be empty");
+  nlohmann::ordered_json report = {{"followed_links", followed.size()}};
+  if (!warnings.empty()) report["warning"] = warnings;
+  return report;
 }
 
 bool selects_a_node(const Options& options, const nlohmann::ordered_json& started) {
@@ -80,9 +122,10 @@ int run_publish(const Options& options, const PublishOptions& publish) {
     if (options.json) print_json({{"name", name->name}, {"state", "failed"}});
     return exit_failed;
   };
-  auto tree = scan_with_progress(options, publish.path);
+  auto tree = scan_with_progress(options, publish);
   if (!tree) print_error(tree.error().message);
   if (!tree) return failed();
+  const nlohmann::ordered_json report = report_tree(*tree, publish.path);
   std::string target =
       fmt::format("/api/v1/publications?what={}&public={}&keep={}",
                   mirror::encode_component(name->name), publish.is_public, publish.keep);
@@ -96,6 +139,7 @@ int run_publish(const Options& options, const PublishOptions& publish) {
   }
   auto publication = upload_tree(options, target, *tree);
   if (!publication) return failed();
+  publication->update(report);
   if (!options.json) {
     fmt::print("{}@{}: {} in {} files\n", name->name,
                short_version(publication->value("version", "")),

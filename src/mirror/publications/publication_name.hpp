@@ -8,6 +8,10 @@
 
 namespace waggle::mirror {
 
+/// `waggle get` copies from a volume whose directory's last part begins so. Nothing is mounted
+/// there, and waggled hashes all files of such a volume.
+inline constexpr std::string_view copied_volume_prefix = ".waggle-get-";
+
 struct PublicationName {
   static constexpr std::string_view scheme = "waggle://";
   static constexpr std::size_t version_digits_min = 12;

@@ -5,6 +5,7 @@ unit_programs += {'cli': {'sources': files(
   'table_test.cpp',
   'commands/progress_table_test.cpp',
   'objects_test.cpp',
+  'publish/link_rules_test.cpp',
   'runtimes/containerd_config_test.cpp',
   'runtimes/hosts_plan_test.cpp',
   'runtimes/hosts_toml_test.cpp',
