@@ -172,7 +172,12 @@ paths:
           description: mounts
           content:
             application/json:
-              schema: { type: object, required: [mounts], properties: { mounts: { type: array, items: { $ref: "#/components/schemas/Mount" } } } }
+              schema:
+                type: object
+                required: [mounts]
+                properties:
+                  mounts: { type: array, items: { $ref: "#/components/schemas/Mount" } }
+                  volume_prefix: { type: string, description: "with which the ids of this node's new volumes begin; absent before 0.5" }
         "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Confirm the volume that a mount command has made, before it is attached and again afterwards. Unix socket only.
@@ -180,6 +185,7 @@ paths:
         A volume that is not confirmed within five minutes is removed. Send the kind `detaching` before the directory is
         unmounted. Afterwards send `detached` if other mounts still show the volume, and otherwise delete it.
         The kind `copy` leaves the volume unconfirmed, lets the caller read it, and begins the five minutes anew.
+        For a copy, let the last part of the command's directory begin with `.waggle-get-`; waggled then hashes every file.
       operationId: confirmMount
       parameters:
         - { name: volume, in: query, required: true, schema: { type: string } }
@@ -417,6 +423,7 @@ paths:
         - { name: offline, in: query, required: false, schema: { type: boolean }, description: mount the pinned version without asking its origin }
         - { name: from, in: query, required: false, schema: { type: string }, description: "with warm of a model: an absolute path that may have its files" }
         - { name: draft, in: query, required: false, schema: { type: string }, description: "with warm of waggle://NAME: follow the upload that has this id" }
+        - { name: site, in: query, required: false, schema: { type: string, maxLength: 64 }, description: "with mount: tells apart directories that have one path; only a volume of the same site is reused" }
         - name: as_caller
           in: query
           required: false
@@ -984,6 +991,7 @@ components:
         with: { type: array, description: further repositories, items: { type: object, properties: { name: { type: string }, version: { type: string } } } }
         damaged_files: { type: integer, description: that wait for a good copy }
         volume: { type: string, description: on the unix socket only }
+        site: { type: string, description: "the parameter with which a repeated mount gets this volume; on the unix socket only" }
         path: { type: string, description: "of the tree to attach; on the unix socket only" }
     History:
       type: object

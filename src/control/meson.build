@@ -58,6 +58,7 @@ control_sources = files(
   'reports/cluster_views.cpp',
   'reports/node_report.cpp',
   'reports/report_asker.cpp',
+  'snapshots/directory_calls_driver.cpp',
   'snapshots/mount_watch_driver.cpp',
   'snapshots/mounts_driver.cpp',
   'snapshots/named_content_driver.cpp',

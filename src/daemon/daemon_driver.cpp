@@ -1,6 +1,7 @@
 // The start-up sequence and the wiring between the daemon's parts.
 #include "daemon/daemon_driver.hpp"
 
+#include "base/build_version.hpp"
 #include "base/crypto/sha256_lanes.hpp"
 #include "base/io/async_driver.hpp"
 #include "control/admin/admin_server_driver.hpp"
@@ -95,10 +96,10 @@ void log_internal_error() {
 
 }  // namespace
 
-Daemon::Daemon(ConfigResult config, ConfigLoader loader)
-    : config_(with_node_name(std::move(config))) {
+Daemon::Daemon(ConfigResult config, ConfigLoader loader, std::shared_ptr<asio::io_context> context)
+    : config_(with_node_name(std::move(config))), context_(std::move(context)) {
   const auto started = std::chrono::steady_clock::now();
-  const auto executor = context_.get_executor();
+  const auto executor = context_->get_executor();
   listeners_ = std::make_unique<Listeners>(config_);
   store_ = std::make_unique<DataStore>(executor, config_);
   state_ =
@@ -139,12 +140,12 @@ void Daemon::open_core(std::chrono::steady_clock::time_point started, const Clus
   CoreLoop::Outputs outputs;
   outputs.transmit = [this](const gossip::Transmit& transmit) { network_->send(transmit); };
   outputs.execute = [this](Command&& command) { execute(std::move(command)); };
-  core_ = std::make_unique<CoreLoop>(context_.get_executor(), started, config, state_->identity(),
+  core_ = std::make_unique<CoreLoop>(context_->get_executor(), started, config, state_->identity(),
                                      random_, std::move(outputs));
 }
 
 void Daemon::open_network(ClusterSetup cluster) {
-  const auto executor = context_.get_executor();
+  const auto executor = context_->get_executor();
   const TransferLinks::Deps deps{config_.config, state_->identity(), random_,
                                  *core_,         *content_,          metrics_};
   network_ = std::make_unique<PeerNetwork>(executor, std::move(cluster), deps);
@@ -179,8 +180,10 @@ void Daemon::open_mirror() {
 }
 
 void Daemon::open_jobs() {
-  const auto executor = context_.get_executor();
-  jobs_ = std::make_unique<CacheJobs>(executor, *core_, *store_, *content_);
+  const auto executor = context_->get_executor();
+  jobs_ = std::make_unique<CacheJobs>(
+      executor, *core_, *store_, *content_,
+      volume_prefix_of(config_.config.cluster.name, config_.config.node.name));
   content_jobs_ =
       std::make_unique<ContentJobs>(executor, *core_, *content_, *jobs_, config_.config);
   const ClusterCommands::Deps deps{config_.config, state_->identity(), random_, *core_,
@@ -189,7 +192,7 @@ void Daemon::open_jobs() {
 }
 
 void Daemon::open_admin(ConfigLoader loader) {
-  const auto executor = context_.get_executor();
+  const auto executor = context_->get_executor();
   const AdminService::Deps deps{config_, *core_,         *store_,    *content_, *network_,
                                 *jobs_,  *content_jobs_, *commands_, metrics_};
   admin_ = std::make_unique<AdminService>(executor, deps, state_->identity().node_id(),
@@ -212,17 +215,17 @@ void Daemon::open_lifecycle() {
   Lifecycle::Callbacks callbacks;
   callbacks.reload = [this] { (void)admin_->reload(false); };  // it logs its outcome
   // Posted, so that the sessions that were just closed release their sockets first.
-  callbacks.drained = [this] { post_task(context_.get_executor(), [this] { context_.stop(); }); };
+  callbacks.drained = [this] { post_task(context_->get_executor(), [this] { context_->stop(); }); };
   callbacks.exit_at_once = [this] { exit_at_once(config_.config, 0); };
   const DrainPlan plan =
       drain_plan(listeners_->outlive_process(), config_.config.node.stop_timeout);
-  lifecycle_ = std::make_unique<Lifecycle>(context_.get_executor(), plan, *core_, *content_,
+  lifecycle_ = std::make_unique<Lifecycle>(context_->get_executor(), plan, *core_, *content_,
                                            *network_, std::move(callbacks));
 }
 
 int Daemon::run() {
   const Config& config = config_.config;
-  const auto executor = context_.get_executor();
+  const auto executor = context_->get_executor();
   // For the core loop, and for exceptions on other threads.
   std::set_terminate([] {
     log_internal_error();
@@ -242,11 +245,11 @@ int Daemon::run() {
   store_->watch().start([this](const DiskStatus& status) { content_->disk_changed(status); });
   core_->pump();
   logger(LogModule::node)
-      .info("waggled {} is up: node {} ({}), cluster {}", WAGGLE_VERSION, config.node.name,
+      .info("waggled {} is up: node {} ({}), cluster {}", build_version(), config.node.name,
             state_->identity().node_id().short_string(), config.cluster.name);
   notify_service_manager("READY=1");
   try {
-    context_.run();
+    context_->run();
   } catch (...) {
     log_internal_error();
     exit_at_once(config, 1);
@@ -275,7 +278,7 @@ void Daemon::execute(Command command) {
 }
 
 asio::awaitable<void> Daemon::upkeep() {
-  asio::steady_timer timer(context_);
+  asio::steady_timer timer(*context_);
   for (;;) {
     timer.expires_after(upkeep_interval);
     const auto [stopped] = co_await timer.async_wait(no_throw);

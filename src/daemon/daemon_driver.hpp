@@ -36,7 +36,12 @@ struct ClusterSetup;
 class Daemon {
  public:
   /// Opens the store, the keys and every socket. Throws StartError.
-  Daemon(ConfigResult config, ConfigLoader loader);
+  /// @param context  its destructor unwinds the coroutines that the stop has left suspended, whose
+  ///                 locals refer to the daemon's parts. If jobs may be running at the stop, the
+  ///                 caller must keep it until the process ends.
+  Daemon(ConfigResult config, ConfigLoader loader,
+         std::shared_ptr<boost::asio::io_context> context =
+             std::make_shared<boost::asio::io_context>(1));
   virtual ~Daemon();
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
@@ -51,7 +56,7 @@ class Daemon {
   virtual void execute(Command command);
   /// Starts the shutdown sequence, at whose end run() returns.
   void drain();
-  [[nodiscard]] boost::asio::io_context& context() { return context_; }
+  [[nodiscard]] boost::asio::io_context& context() { return *context_; }
   [[nodiscard]] CoreLoop& core() { return *core_; }
   [[nodiscard]] ContentPath& content() { return *content_; }
   [[nodiscard]] PeerNetwork& network() { return *network_; }
@@ -67,7 +72,7 @@ class Daemon {
 
   const ConfigResult config_;
   SystemRandomSource random_;
-  boost::asio::io_context context_{1};
+  std::shared_ptr<boost::asio::io_context> context_;
   ops::Metrics metrics_;
   // In the order of construction. A part holds references only to parts above it, so the reverse
   // order is safe for destruction. It reaches later parts through callbacks from the event loop.

@@ -75,6 +75,13 @@ ModelResult<void> check_outside_volumes(const std::string& path) {
   return {};
 }
 
+ModelError foreign_link_error(const std::string& path) {
+  return {quote_name(path) +
+          " is a symbolic link to a mount that may be another node's or user's; a link serves one "
+          "node, so mount in a directory that is local to each node; end this one with `waggle "
+          "umount` where it was made, or with rm if nobody uses it"};
+}
+
 std::string mount_path_of(const std::string& typed) {
   std::error_code error;
   std::filesystem::path path = std::filesystem::absolute(typed, error).lexically_normal();
@@ -146,10 +153,22 @@ Descriptor MountPoint::lock() const {
   return parent;
 }
 
-bool MountPoint::is_stale_link() const {
+std::string MountPoint::linked_tree() const {
   std::error_code error;
   const auto tree = std::filesystem::read_symlink(descriptor_path(parent_) + "/" + name_, error);
-  return !error && is_volume_tree(tree) && ::access(tree.c_str(), F_OK) != 0 && errno == ENOENT;
+  return !error && is_volume_tree(tree) ? tree.string() : "";
+}
+
+std::string MountPoint::missing_volume() const {
+  const std::filesystem::path tree = linked_tree();
+  const bool is_missing = ::access(tree.c_str(), F_OK) != 0 && errno == ENOENT;
+  return is_missing ? tree.parent_path().filename().string() : "";
+}
+
+std::string MountPoint::site() const {
+  struct stat status {};
+  if (::fstat(parent_.get(), &status) != 0) return {};
+  return std::to_string(status.st_dev) + "-" + std::to_string(status.st_ino);
 }
 
 std::string MountPoint::exposure_warning() const {
@@ -172,6 +191,7 @@ ModelResult<void> MountPoint::check_vacant() const {
       std::filesystem::is_empty(descriptor_path(parent_) + "/" + name_, error))
     return {};
   if (error) return failure("open", error.value());
+  if (!linked_tree().empty()) return foreign_link_error(shown_);
   const char* fault = S_ISDIR(status.st_mode) ? "not empty" : "not a directory";
   return ModelError{quote_name(shown_) + " is " +
                     (S_ISLNK(status.st_mode) ? "a symbolic link" : fault) +

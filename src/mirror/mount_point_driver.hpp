@@ -17,6 +17,9 @@ namespace waggle::mirror {
 /// link.
 [[nodiscard]] ModelResult<void> check_outside_volumes(const std::string& path);
 
+/// Why a link to a volume that this node does not list is left alone.
+[[nodiscard]] ModelError foreign_link_error(const std::string& path);
+
 class MountPoint {
  public:
   enum class Parents : std::uint8_t { existing, create };
@@ -32,8 +35,10 @@ class MountPoint {
   [[nodiscard]] bool shows(const std::string& tree) const;
   /// True if anything is mounted on it.
   [[nodiscard]] bool is_mounted() const;
-  /// True if it is a link to a volume that no longer exists.
-  [[nodiscard]] bool is_stale_link() const;
+  /// If it is a link to a volume that does not exist on this node, that volume's id; else empty.
+  [[nodiscard]] std::string missing_volume() const;
+  /// The device and inode of its parent, which differ between two private /tmp. Empty if unknown.
+  [[nodiscard]] std::string site() const;
   /// Empty, unless it is a directory whose mode keeps other users out, which a mount does not.
   [[nodiscard]] std::string exposure_warning() const;
   /// Fails unless it is missing or an empty directory.
@@ -61,6 +66,8 @@ class MountPoint {
   MountPoint() = default;
   /// Creates the directory if it is missing. errno tells why the result is not open.
   [[nodiscard]] Descriptor open_target() const;
+  /// Empty unless it is a link to the tree of a volume.
+  [[nodiscard]] std::string linked_tree() const;
   [[nodiscard]] bool is_link() const;
   /// @param is_beneath  below the mount that is there  @return 0 or an errno
   [[nodiscard]] int try_bind(const std::string& tree, bool is_beneath = false) const;

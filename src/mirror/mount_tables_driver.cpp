@@ -6,6 +6,7 @@
 
 #include <charconv>
 #include <filesystem>
+#include <functional>
 #include <set>
 #include <system_error>
 
@@ -27,6 +28,19 @@ std::string mount_view_of(const std::filesystem::path& process) {
   return error ? std::string() : space + root;
 }
 
+/// @param visit  gets each process that /proc shows, and its directory there; false ends the walk
+void visit_processes(const std::function<bool(int, const std::filesystem::path&)>& visit) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().filename().string();
+    int process = 0;
+    if (std::from_chars(name.data(), name.data() + name.size(), process).ec == std::errc() &&
+        !visit(process, entry->path()))
+      return;
+  }
+}
+
 }  // namespace
 
 MountUsers find_mount_users(MountUsers likely) {
@@ -36,24 +50,31 @@ MountUsers find_mount_users(MountUsers likely) {
     process.reset();
     sought.insert(id);
   }
+  if (sought.empty()) return likely;
   std::set<std::string> views;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end;
-       !error && entry != end && !sought.empty(); entry.increment(error)) {
-    const std::string name = entry->path().filename().string();
-    int process = 0;
-    if (std::from_chars(name.data(), name.data() + name.size(), process).ec != std::errc())
-      continue;
-    const std::string view = mount_view_of(entry->path());
-    if (views.contains(view)) continue;
+  visit_processes([&](int process, const std::filesystem::path& path) {
+    const std::string view = mount_view_of(path);
+    if (views.contains(view)) return true;
     const std::string table = mount_table_of(process);
     std::erase_if(sought, [&](const std::string& id) {
       if (table.find(id) != std::string::npos) likely[id] = process;
       return likely[id].has_value();
     });
     if (!table.empty() && !view.empty()) views.insert(view);
-  }
+    return !sought.empty();
+  });
   return likely;
+}
+
+std::optional<int> find_link_user(const std::string& directory, const std::string& tree) {
+  std::optional<int> user;
+  visit_processes([&](int process, const std::filesystem::path& path) {
+    std::error_code error;
+    if (std::filesystem::read_symlink(path.string() + "/root" + directory, error) == tree && !error)
+      user = process;
+    return !user;
+  });
+  return user;
 }
 
 }  // namespace waggle::mirror

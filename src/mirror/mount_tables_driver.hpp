@@ -15,4 +15,9 @@ using MountUsers = std::map<std::string, std::optional<int>>;
 /// unless each one's `likely` process is such a process.
 [[nodiscard]] MountUsers find_mount_users(MountUsers likely);
 
+/// A process for which `directory` is a link to `tree`, among those that the caller may inspect.
+/// Costs O(processes).
+[[nodiscard]] std::optional<int> find_link_user(const std::string& directory,
+                                                const std::string& tree);
+
 }  // namespace waggle::mirror

@@ -39,6 +39,8 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     command.draft = value;
   } else if (name == "mount") {
     command.mount = value;
+  } else if (name == "site") {
+    command.site = value;
   } else if (name == "layout") {
     command.layout = value;
   } else if (name == "to") {
@@ -82,6 +84,7 @@ Parameters NodeCommand::to_parameters() const {
   }
   if (!to.empty()) parameters.emplace_back("to", to);
   if (!mount.empty()) parameters.emplace_back("mount", mount);
+  if (!site.empty()) parameters.emplace_back("site", site);
   if (!layout.empty()) parameters.emplace_back("layout", layout);
   if (!from.empty()) parameters.emplace_back("from", from);
   if (!draft.empty()) parameters.emplace_back("draft", draft);

@@ -53,7 +53,9 @@ struct NodeCommand {
   std::vector<std::string> with{};  ///< further repositories of an hf-cache mount
   std::string from{};               ///< a directory that may have a model's files
   std::string draft{};              ///< the id of a publication that is still being read
-  LocalCaller caller{};             ///< not a parameter
+  /// Tells apart directories that have the path `mount` in different mount namespaces.
+  std::string site{};
+  LocalCaller caller{};  ///< not a parameter
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command

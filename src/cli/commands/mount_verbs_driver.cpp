@@ -47,27 +47,40 @@ void print_mounts(const MountJson& reply) {
   fmt::print("{}", format_table(rows));
 }
 
-/// The records of mounts at the directory; only the one that it shows, if there is such a one.
-std::optional<std::vector<MountJson>> mounts_at(const Options& options,
-                                                const std::string& directory,
-                                                const mirror::ModelResult<MountPoint>& point) {
-  const auto reply = fetch(exact(options), "/api/v1/mounts");
-  if (!reply) return std::nullopt;
+std::optional<MountJson> fetch_mounts(const Options& options) {
+  return fetch(exact(options), "/api/v1/mounts");
+}
+
+/// The mount that the directory shows, or a null value. @param listing  from fetch_mounts()
+MountJson mount_shown_at(const MountJson& listing, const MountPoint& point) {
+  for (const MountJson& mount : listing.at("mounts")) {
+    if (point.shows(mount.value("path", ""))) return mount;
+  }
+  return {};
+}
+
+/// The records with this path, except the links that processes still have there, as another job
+/// does in its private /tmp.
+std::vector<MountJson> mounts_left_at(const MountJson& listing, const std::string& directory) {
   std::vector<MountJson> mounts;
-  for (const MountJson& mount : reply->at("mounts")) {
-    if (point && point->shows(mount.value("path", ""))) return std::vector<MountJson>(1, mount);
-    if (mount.value("directory", "") == directory) mounts.push_back(mount);
+  for (const MountJson& mount : listing.at("mounts")) {
+    if (mount.value("directory", "") == directory &&
+        !mirror::find_link_user(directory, mount.value("path", "")))
+      mounts.push_back(mount);
   }
   return mounts;
 }
 
-/// The mount that the directory shows, or a null value; nullopt after the user was told a failure.
-std::optional<MountJson> mount_shown_at(const Options& options, const std::string& directory,
-                                        const mirror::ModelResult<MountPoint>& point) {
-  const auto mounts = mounts_at(options, directory, point);
-  if (!mounts) return std::nullopt;
-  const bool is_shown = !mounts->empty() && point->shows(mounts->front().value("path", ""));
-  return std::optional<MountJson>(std::in_place, is_shown ? mounts->front() : MountJson());
+/// True if it is a link of this node whose volume has gone. On a shared file system, the links of
+/// other nodes lead nowhere too.
+bool is_own_stale_link(const MountJson& listing, const MountPoint& point) {
+  const std::string id = point.missing_volume();
+  if (id.empty()) return false;
+  const std::string prefix = listing.value("volume_prefix", "");
+  return (!prefix.empty() && id.starts_with(prefix)) ||
+         std::ranges::any_of(listing.at("mounts"), [&id](const MountJson& mount) {
+           return mount.value("volume", "") == id;
+         });
 }
 
 /// @param attach  gets the tree's path, and returns the kind
@@ -147,10 +160,10 @@ mirror::ModelError only_alias(const std::string& directory, const MountJson& mou
 
 /// Releases earlier versions whose containers have ended, which waggled may be unable to see.
 void release_replaced(const Options& options, const std::string& directory) {
-  const mirror::ModelResult<MountPoint> unopened = mirror::ModelError{};
-  for (const MountJson& mount :
-       mounts_at(options, directory, unopened).value_or(std::vector<MountJson>())) {
-    if (mount.value("kind", "") == "detached")
+  const auto listing = fetch_mounts(options);
+  if (!listing) return;
+  for (const MountJson& mount : listing->at("mounts")) {
+    if (mount.value("directory", "") == directory && mount.value("kind", "") == "detached")
       static_cast<void>(release_volume(options, mount, ""));
   }
 }
@@ -173,9 +186,11 @@ std::optional<MountJson> place_volume(const Options& options, const NodeCommandO
                                       const mirror::ModelResult<MountPoint>& point,
                                       const std::string& id) {
   const Descriptor lock = point->lock();
-  auto shown = mount_shown_at(options, command.mount, point);
-  if (!shown || (!shown->is_null() && shown->value("volume", "") == id)) return shown;
-  if (shown->is_null()) {
+  const auto listing = fetch_mounts(options);
+  if (!listing) return std::nullopt;
+  const MountJson shown = mount_shown_at(*listing, *point);
+  if (!shown.is_null() && shown.value("volume", "") == id) return std::make_optional(shown);
+  if (shown.is_null()) {
     const std::string warning = point->exposure_warning();
     auto mount = attach_volume(options, id, "bind", [&](const std::string& tree) {
       return point->attach(tree, command.replace);
@@ -183,9 +198,9 @@ std::optional<MountJson> place_volume(const Options& options, const NodeCommandO
     if (mount && !warning.empty()) print_error("warning: " + warning);
     return mount;
   }
-  if (command.replace) return replace_volume(options, *point, *shown, id);
+  if (command.replace) return replace_volume(options, *point, shown, id);
   static_cast<void>(remove(options, volume_target(id)));
-  print_error(already_mounted(command.mount, *shown).message);
+  print_error(already_mounted(command.mount, shown).message);
   return std::nullopt;
 }
 
@@ -205,18 +220,24 @@ int show_mounted(const Options& options, const std::optional<MountJson>& reply) 
 
 int unmount_here(const Options& options, const std::string& directory) {
   const auto point = MountPoint::open(directory, MountPoint::Parents::existing);
-  const auto mounts = mounts_at(options, directory, point);
-  if (!mounts) return exit_failed;
-  const bool is_stale = point && point->is_stale_link();
-  if (mounts->empty() && !is_stale)
-    return mount_failed({mirror::quote_name(directory) +
-                         " is not a mount of this waggled; `waggle mount` lists them"});
-  const MountJson first = mounts->empty() ? MountJson::object() : mounts->front();
-  if (!mounts->empty() && !first.contains("volume"))
-    return mount_failed({"changes are allowed over the unix socket only"});
+  const auto listing = fetch_mounts(options);
+  if (!listing) return exit_failed;
+  const bool is_stale = point && is_own_stale_link(*listing, *point);
   if (is_stale) {
     if (const auto removed = point->detach(); !removed) return mount_failed(removed.error());
-  } else if (point && point->shows(first.value("path", ""))) {
+  }
+  const MountJson shown = point ? mount_shown_at(*listing, *point) : MountJson();
+  const auto mounts =
+      shown.is_null() ? mounts_left_at(*listing, directory) : std::vector<MountJson>(1, shown);
+  if (mounts.empty() && point && !point->missing_volume().empty())
+    return mount_failed(mirror::foreign_link_error(directory));
+  if (mounts.empty() && !is_stale)
+    return mount_failed({mirror::quote_name(directory) +
+                         " is not a mount of this waggled; `waggle mount` lists them"});
+  const MountJson first = mounts.empty() ? MountJson::object() : mounts.front();
+  if (!mounts.empty() && !first.contains("volume"))
+    return mount_failed({"changes are allowed over the unix socket only"});
+  if (!shown.is_null()) {
     if (is_alias(first, directory)) return mount_failed(only_alias(directory, first));
     if (!detach_volume(options, *point, first)) return exit_failed;
   } else if (point && point->is_mounted()) {
@@ -224,7 +245,7 @@ int unmount_here(const Options& options, const std::string& directory) {
                          "; end that with umount(8) first"});
   }
   bool is_kept = false;
-  for (const MountJson& mount : *mounts) {
+  for (const MountJson& mount : mounts) {
     const auto kept = release_volume(
         options, mount,
         "; if `waggle mount` still lists them after that mount has ended, repeat this command");
@@ -250,10 +271,15 @@ int run_mount(const Options& options, NodeCommandOptions command) {
   if (!point) return mount_failed(point.error());
   {
     const Descriptor lock = point->lock();
-    if (point->is_stale_link()) static_cast<void>(point->detach());
-    const auto shown = mount_shown_at(options, command.mount, point);
-    if (!shown) return exit_failed;
-    if (const auto fit = check_mount_point(command, *point, *shown); !fit)
+    const auto listing = fetch_mounts(options);
+    if (!listing) return exit_failed;
+    if (is_own_stale_link(*listing, *point)) static_cast<void>(point->detach());
+    const MountJson shown = mount_shown_at(*listing, *point);
+    // Releases before 0.5 refuse the parameter. A mount keeps its site, because a reboot may change
+    // device numbers.
+    if (listing->contains("volume_prefix"))
+      command.site = shown.is_null() ? point->site() : shown.value("site", "");
+    if (const auto fit = check_mount_point(command, *point, shown); !fit)
       return mount_failed(fit.error());
   }
   if (command.replace) release_replaced(options, command.mount);

@@ -25,6 +25,7 @@ struct NodeCommandOptions {
   bool offline = false;
   std::vector<std::string> with{};
   std::string from{};
+  std::string site{};  ///< of the mount's directory
 };
 
 /// Starts the command and waits until it has ended on every node that it selects.

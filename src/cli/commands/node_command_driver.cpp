@@ -204,6 +204,7 @@ std::string command_target(const std::string& verb, const std::string& subject,
   if (command.pin) add("pin", "true");
   if (!command.to.empty()) add("to", command.to);
   if (!command.mount.empty()) add("mount", command.mount);
+  if (!command.site.empty()) add("site", command.site);
   if (!command.layout.empty()) add("layout", command.layout);
   if (command.replace) add("replace", "true");
   if (command.offline) add("offline", "true");

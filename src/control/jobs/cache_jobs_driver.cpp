@@ -42,7 +42,7 @@ VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlo
 }  // namespace
 
 CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
-                     ContentPath& content)
+                     ContentPath& content, std::string volume_prefix)
     : executor_(executor),
       core_(core),
       store_(store),
@@ -53,7 +53,7 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
             }),
       snapshots_(content.payload().committers(), store.files().data_dir() + "/snapshots",
                  core.inventory(), pins_.table(), content.lookups()),
-      mounts_(executor, core, content, store.files().data_dir()),
+      mounts_(executor, core, content, store.files().data_dir(), std::move(volume_prefix)),
       named_(core, content, pins_.table(), snapshots_, mounts_),
       verify_(executor, content.payload(), verify_callbacks(core.inventory().catalog(), local_)),
       scrub_(executor, content.payload(), core.inventory().catalog(),

@@ -31,7 +31,7 @@ class CacheJobs {
  public:
   /// @param core, store, content  must outlive the object  @pre content.open() was called
   CacheJobs(const boost::asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
-            ContentPath& content);
+            ContentPath& content, std::string volume_prefix);
 
   /// Scans the store and fills the catalog, the pins, the snapshots and the mounts. Blocks. Throws
   /// StartError.

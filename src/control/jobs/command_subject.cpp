@@ -3,6 +3,7 @@
 
 #include "base/text.hpp"
 #include "config/config_value.hpp"
+#include "control/snapshots/volume_table.hpp"
 
 #include <algorithm>
 #include <set>
@@ -52,6 +53,9 @@ std::string with_problem(const ops::NodeCommand& command, const CommandSubject& 
 std::string mount_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
   if (command.verb == "mount" && (command.mount.empty() || !command.nodes.empty()))
     return "mount needs a directory and no selector; for other nodes, use warm --mount";
+  if (!command.site.empty() &&
+      (command.verb != "mount" || command.site.size() > Volume::site_bytes_max))
+    return "the parameter 'site' applies to mount only, and has at most 64 bytes";
   if (command.as_caller && command.verb != "mount")
     return "the parameter 'as_caller' applies to mount only";
   if (command.mount.empty() && (command.replace || command.offline || !command.with.empty()))

@@ -327,6 +327,7 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
         MountRequest{command.mount, command.layout.empty() ? "files" : command.layout});
     mount.replaces = command.replace;
     mount.user = options.user;
+    mount.site = command.site;
     mount.is_for_pod = command.as_caller;
     if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
     if (mount.place) mount.directory = mount.place->path();

@@ -46,7 +46,8 @@ boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, M
     co_await wait_until_evictable(*bytes);
   if (options_.user && !is_over()) check_user_quota(missing().value_or(0));
   if (is_over() || (!options_.pin && !options_.mount)) co_return;
-  if (options_.mount && !deps_.mounts.table().shown_at(options_.mount->directory).empty()) {
+  if (options_.mount &&
+      !deps_.mounts.table().shown_at(options_.mount->directory, options_.mount->site).empty()) {
     co_await deps_.mounts.sweep();
     check_directory(*outline);
   }
@@ -69,7 +70,8 @@ boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, M
 void SnapshotBuilder::check_directory(const Snapshot& outline) {
   if (is_over() || !options_.mount || options_.mount->replaces) return;
   const std::string& directory = options_.mount->directory;
-  const std::vector<SnapshotPtr> shown = deps_.mounts.table().shown_at(directory);
+  const std::vector<SnapshotPtr> shown =
+      deps_.mounts.table().shown_at(directory, options_.mount->site);
   if (shown.empty()) return;
   const Snapshot& other = *shown[std::min(made_.size(), shown.size() - 1)];
   if (other.pin.name == outline.pin.name && other.selection == options_.selection() &&
@@ -106,7 +108,8 @@ void SnapshotBuilder::check_user_quota(std::uint64_t more_bytes) {
 
 void SnapshotBuilder::check_copies() {
   if (is_over() || !options_.mount || made_.empty()) return;
-  const std::vector<SnapshotPtr> shown = deps_.mounts.table().shown_at(options_.mount->directory);
+  const std::vector<SnapshotPtr> shown =
+      deps_.mounts.table().shown_at(options_.mount->directory, options_.mount->site);
   if (!shown.empty() && shown.front()->has_same_files(*made_.front().snapshot)) return;
   const std::uint64_t bytes = copied_bytes_of(*made_.front().snapshot);
   check_user_quota(bytes);

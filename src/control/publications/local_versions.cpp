@@ -22,7 +22,7 @@ LocalVersions::LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots
 std::vector<LocalVersions::Version> LocalVersions::of_owner(std::uint32_t owner) const {
   std::vector<Version> found = versions_;
   std::erase_if(found, [owner](const Version& one) {
-    // A pattern that matches all files selects the version's own manifest.
+    // A selection has a manifest of its own, even if it matches all files.
     return one.publication.owner != owner ||
            one.snapshot->files.front().digest != one.publication.manifest.digest;
   });

@@ -128,14 +128,17 @@ asio::awaitable<std::shared_ptr<const mirror::TreeManifest>> PublicationBlobs::r
   const cache::BlobHandle file = co_await open(blob.digest, blob.size);
   if (!file) co_return nullptr;
   const auto manifest = std::make_shared<mirror::TreeManifest>();
-  const std::function<bool()> decode = [file, blob, manifest] {
+  const auto is_damaged = std::make_shared<bool>();
+  const std::function<bool()> decode = [file, blob, manifest, is_damaged] {
     Bytes bytes(blob.size);
-    if (!file->read(0, bytes) || sha256_of(bytes) != blob.digest) return false;
+    *is_damaged = !file->read(0, bytes) || sha256_of(bytes) != blob.digest;
+    if (*is_damaged) return false;
     auto decoded = mirror::TreeManifest::decode(as_text(bytes));
     if (decoded) *manifest = std::move(*decoded);
     return decoded.has_value();
   };
   const bool is_read = co_await on_worker(decode);
+  if (*is_damaged && !is_over()) deps_.local.report_corrupt(blob.digest, *file);
   co_return is_read ? manifest : nullptr;
 }
 

@@ -70,7 +70,7 @@ class PublicationBlobs {
                                                         cache::BlobHandle damaged);
   /// Null unless it is here with this size.
   boost::asio::awaitable<cache::BlobHandle> open(Digest digest, std::uint64_t size);
-  /// Null if it cannot be had.
+  /// Null if it cannot be had. A damaged copy is dropped from the cache.
   boost::asio::awaitable<std::shared_ptr<const mirror::TreeManifest>> read_manifest(
       content::Piece blob);
   /// Runs work that may block. It must own what it touches.

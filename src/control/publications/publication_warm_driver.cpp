@@ -48,6 +48,8 @@ class PublicationWarm final : public CacheJob,
   }
 
   [[nodiscard]] bool is_over() const { return blobs_.is_over(); }
+  /// The job's first run has found a damaged blob, and has dropped it.
+  [[nodiscard]] bool is_repair() const { return !request_.options.start_again; }
 
   asio::awaitable<void> warm() {
     co_await blobs_.wait_until_ready();
@@ -107,6 +109,7 @@ class PublicationWarm final : public CacheJob,
 
   /// Takes the newest matching version that this node has whole. @return whether there is one
   bool fall_back() {
+    if (is_repair()) return false;
     const Publication wanted = publication_;
     mirror::PublicationName taken{request_.name.name};
     for (const auto& [other, snapshot] : versions().of_owner(wanted.owner)) {
@@ -153,10 +156,14 @@ class PublicationWarm final : public CacheJob,
 
   asio::awaitable<void> read_manifest() {
     co_await blobs_.set_publication(publication_);
-    const std::string problem = co_await blobs_.fetch(publication_.manifest);
-    if (!problem.empty()) co_return blobs_.fail(problem);
-    progress_->take_back(publication_.manifest.size);
-    manifest_ = co_await blobs_.read_manifest(publication_.manifest);
+    manifest_.reset();
+    // The first read may find the cached copy damaged, and drop it.
+    for (int attempt = 0; attempt < 2 && !manifest_ && !is_over(); ++attempt) {
+      const std::string problem = co_await blobs_.fetch(publication_.manifest);
+      if (!problem.empty()) co_return blobs_.fail(problem);
+      progress_->take_back(publication_.manifest.size);
+      manifest_ = co_await blobs_.read_manifest(publication_.manifest);
+    }
     if (!manifest_) co_return blobs_.fail("its manifest is damaged, or of a newer waggled");
     const auto version = std::make_shared<Digest>();
     const std::function<bool()> hash = [version, manifest = manifest_] {
@@ -173,6 +180,9 @@ class PublicationWarm final : public CacheJob,
       if (manifest_->entries.empty())
         blobs_.fail("no file matches; a pattern must match the whole path, as '*.json' does");
       const std::string text = manifest_->encode();
+      // Drops a damaged copy, which store() would keep if a mount holds it.
+      shown = {sha256_of(as_bytes(text)), text.size()};
+      co_await blobs_.read_manifest(shown);
       shown = co_await blobs_.store(as_bytes(text));
     }
     snapshot_ = publication_.snapshot(request_.name.name, *version, *manifest_, shown);
@@ -216,7 +226,8 @@ class PublicationWarm final : public CacheJob,
       const bool is_rebuilt = co_await rebuild(blob);
       std::string problem;
       if (!is_rebuilt) problem = co_await blobs_.fetch(blob.whole);
-      if (!problem.empty()) blobs_.fail(problem);
+      if (!problem.empty())
+        blobs_.fail((is_repair() ? "a cached file was damaged; " : "") + problem);
       begun_bytes_ -= blob.whole.size;
     }
     --worker_count_;

@@ -38,6 +38,7 @@ constexpr std::size_t mount_thread_count = 3;
 constexpr std::size_t volume_id_bytes = 16;
 constexpr mode_t closed_folder_mode = 0710;
 constexpr mode_t open_folder_mode = 0711;
+constexpr Duration directory_poll_period = std::chrono::milliseconds(10);
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
 
 /// Runs `job` on `threads`. @return its result
@@ -52,6 +53,18 @@ asio::awaitable<T> result_on(asio::any_io_executor threads, std::function<T()> j
   co_return std::move(*result);
 }
 
+/// The result of a call that may never return.
+template <typename T>
+struct LateResult {
+  T value{};  ///< may be read once it is set
+  std::atomic<bool> is_set = false;
+
+  void set(T result) {
+    value = std::move(result);
+    is_set = true;
+  }
+};
+
 /// An overlay goes on showing a file that was replaced below it.
 bool is_repairable(const MountRecord& record) {
   return record.kind == "bind" || record.kind == "link" || record.is_ending();
@@ -60,18 +73,33 @@ bool is_repairable(const MountRecord& record) {
 struct Watched {
   VolumeState volume;
   std::string tree;
+  bool is_changing = false;
 };
 using Sightings = std::map<std::string, MountSighting>;
 
-/// Blocks.
-Sightings look_at_all(const std::map<std::string, Watched>& places) {
-  const MountWatch watch;
+/// Blocks, but not for a hung file system.
+Sightings look_at_all(const std::map<std::string, Watched>& places, DirectoryCalls& looks) {
+  const auto watch = std::make_shared<const MountWatch>();
+  std::map<std::string, std::shared_ptr<LateResult<MountSighting>>> results;
+  std::vector<DirectoryCalls::Call> calls;
+  for (const auto& [id, place] : places) {
+    const auto result = results[id] = std::make_shared<LateResult<MountSighting>>();
+    const std::string& directory = place.volume.record.directory;
+    if (place.volume.is_unmounted) {
+      result->set(watch->look_at("", place.tree, id));
+    } else if (!place.is_changing) {
+      calls.push_back({directory, [watch, result, directory, tree = place.tree, volume = id] {
+                         result->set(watch->look_at(directory, tree, volume));
+                       }});
+    }
+  }
+  looks.run(std::move(calls));
   Sightings sightings;
   mirror::MountUsers absent;
-  for (const auto& [id, place] : places) {
-    const VolumeState& volume = place.volume;
+  for (const auto& [id, result] : results) {
+    const VolumeState& volume = places.at(id).volume;
     const MountSighting& sighting = sightings[id] =
-        watch.look_at(volume.is_unmounted ? "" : volume.record.directory, place.tree, id);
+        result->is_set ? result->value : MountSighting();
     const bool may_end =
         volume.is_unmounted || volume.record.kind == "detached" || volume.is_visible(sighting);
     if (may_end && sighting.state == MountSighting::State::absent) absent[id] = volume.process;
@@ -118,12 +146,13 @@ asio::awaitable<void> fetch_from_holders(content::BlobStore* store, Digest diges
 }  // namespace
 
 Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
-               const std::string& data_dir)
+               const std::string& data_dir, std::string volume_prefix)
     : executor_(std::move(executor)),
       core_(core),
       content_(content),
       store_(data_dir),
       directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()),
+      volume_prefix_(std::move(volume_prefix)),
       table_(core.inventory()) {
   content_.local_blobs().on_mounted_lost([this](const Digest& digest) { note_lost(digest); });
 }
@@ -131,18 +160,21 @@ Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& cont
 Mounts::~Mounts() {
   content_.local_blobs().on_mounted_lost({});
   is_stopping_ = true;
-  if (!threads_) return;
-  threads_->stop();
-  threads_->join();
+  for (const auto& pool : pools_) {
+    if (!pool) continue;
+    pool->stop();
+    pool->join();
+  }
 }
 
-asio::any_io_executor Mounts::threads() {
-  if (!threads_) threads_ = std::make_unique<asio::thread_pool>(mount_thread_count);
-  return threads_->get_executor();
+asio::any_io_executor Mounts::threads(Pool pool) {
+  auto& started = pools_.at(static_cast<std::size_t>(pool));
+  if (!started) started = std::make_unique<asio::thread_pool>(mount_thread_count);
+  return started->get_executor();
 }
 
 asio::any_io_executor Mounts::ordered() {
-  if (!ordered_) ordered_ = strand_of(threads());
+  if (!ordered_) ordered_ = strand_of(threads(Pool::records));
   return ordered_;
 }
 
@@ -159,7 +191,7 @@ void Mounts::load(Snapshots& snapshots) {
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
       ::unlink(record_of(id).c_str());
-      post_task(threads(), [folder = folder_of(id)] { VolumeTree::remove(folder); });
+      post_task(threads(Pool::trees), [folder = folder_of(id)] { VolumeTree::remove(folder); });
     } else {
       logger(LogModule::cache)
           .warn("{} is damaged, or of a newer waggled; delete it when {} is no longer mounted",
@@ -175,7 +207,8 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
     if (!snapshot) snapshot = snapshots.load_file(folder_of(id) + "/" + snapshot_id);
     if (snapshot) found.push_back(std::move(snapshot));
   }
-  table_.add(core_.now(), id, record, found);
+  const auto site = read_file(site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
+  table_.add(core_.now(), id, record, found, site ? *site : "");
   table_.set_ready(core_.now(), id);
   std::set<std::string> marks;
   std::error_code error;
@@ -209,16 +242,14 @@ bool Mounts::mark_lost(const std::string& id, const Digest& digest) {
 
 VolumeTree Mounts::volume_tree(const std::string& id) const {
   const Volume& volume = all().at(id);
-  return {
-      store_, tree_of(id), volume.snapshots, volume.record.layout, sole_reader_of(volume), [this] {
-        return is_stopping_.load();
-      }};
+  return {store_, tree_of(id), volume.snapshots, volume.record, sole_reader_of(volume), [this] {
+            return is_stopping_.load();
+          }};
 }
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
                                                 MountRequest request) {
-  while (!creating_.insert(request.directory).second)
-    co_await sleep_for(std::chrono::milliseconds(10));
+  while (!creating_.insert(request.directory).second) co_await sleep_for(directory_poll_period);
   Created created = co_await create_alone(std::move(snapshots), request);
   creating_.erase(request.directory);
   co_return created;
@@ -227,7 +258,8 @@ asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapsho
 asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> snapshots,
                                                       MountRequest request) {
   co_await sweep();
-  Created created{table_.reuse(core_.now(), record_for(snapshots, request), snapshots)};
+  Created created{
+      table_.reuse(core_.now(), record_for(snapshots, request), snapshots, request.site)};
   const bool is_new = created.id.empty();
   if (is_new) {
     created = co_await build(snapshots, request);
@@ -250,8 +282,8 @@ asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshot
   // Whoever can guess the id could read the files.
   std::array<std::byte, volume_id_bytes> random{};
   randombytes_buf(random.data(), random.size());
-  const std::string id = to_hex(random);
-  table_.add(core_.now(), id, record_for(snapshots, request), snapshots);
+  const std::string id = volume_prefix_ + to_hex(random).substr(volume_prefix_.size());
+  table_.add(core_.now(), id, record_for(snapshots, request), snapshots, request.site);
   co_return co_await fill(id, true, request.is_for_pod);
 }
 
@@ -269,6 +301,8 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile"};
   const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign, snapshots,
                                                     is_for_pod, directory = directory_,
+                                                    site = all().at(id).site,
+                                                    site_file = site_file_of(id),
                                                     folder = folder_of(id)] {
     if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
     if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
@@ -276,6 +310,7 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
     for (const SnapshotPtr& snapshot : snapshots)
       static_cast<void>(
           write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
+    static_cast<void>(write_file_atomically(site_file, site, 0600));
     VolumeTree::Outcome built = tree.build(foreign);
     const std::string problem =
         is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
@@ -284,17 +319,25 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
           .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t", problem);
     return built;
   };
-  // A tree that is in use may be released meanwhile.
-  const asio::any_io_executor executor = is_new ? threads() : ordered();
+  const asio::any_io_executor executor =
+      threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
   const VolumeTree::Outcome outcome = co_await result_on(executor, job);
   if (all().contains(id) && outcome.problem.empty()) {
     table_.set_ready(core_.now(), id);
     co_return Created{id};
   }
-  if (is_new) co_await release(id);
-  for (const Digest& digest : outcome.damaged) {
-    if (const cache::BlobHandle blob = local.open(digest)) local.report_corrupt(digest, *blob);
+  // A release during the build may have missed files.
+  if (!all().contains(id))
+    post_task(ordered(), [folder = folder_of(id)] { VolumeTree::remove(folder); });
+  // Opened before the release, after which a new file could get the inode. A missing one is dropped
+  // here.
+  std::map<Digest, cache::BlobHandle> damaged;
+  for (const auto& [digest, inode] : outcome.damaged) {
+    if (auto blob = local.open(digest); blob && blob->inode() == inode)
+      damaged[digest] = std::move(blob);
   }
+  if (is_new) co_await release(id);
+  for (const auto& [digest, blob] : damaged) local.report_corrupt(digest, *blob);
   co_return Created{"", outcome.problem.empty() ? "the mount was ended meanwhile" : outcome.problem,
                     !outcome.damaged.empty()};
 }
@@ -308,22 +351,32 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place,
   for (const auto& [other, its] : all()) {
     if (replaces && its.record.directory == place.path()) rivals.push_back(tree_of(other));
   }
-  using Attached = std::pair<std::string, std::string>;  // the kind, or the problem
-  const std::function<Attached()> job = [place, earlier, rivals, tree = tree_of(id)] {
+  const std::function<Changed()> job = [place, earlier, rivals, tree = tree_of(id)] {
     const auto point = mirror::MountPoint::open_below(place.root, place.relative,
                                                       mirror::MountPoint::Parents::create);
-    if (!point) return Attached("", point.error().message);
-    if (point->shows(tree)) return Attached(earlier.empty() ? "link" : earlier, "");
-    if (const std::string warning = point->exposure_warning(); !warning.empty())
-      logger(LogModule::cache).warn("{}", loggable(warning));
+    if (!point) return Changed{point.error().message};
+    if (point->shows(tree)) return Changed{"", earlier.empty() ? "link" : earlier};
+    const std::string warning = point->exposure_warning();
     const bool shows_rival =
         std::ranges::any_of(rivals, [&](const auto& rival) { return point->shows(rival); });
     const auto kind = shows_rival ? point->replace(tree) : point->attach(tree, !rivals.empty());
-    return kind ? Attached(*kind, "") : Attached("", kind.error().message);
+    return kind ? Changed{"", *kind, warning} : Changed{kind.error().message};
   };
-  const Attached attached = co_await result_on(ordered(), job);
-  if (attached.first.empty()) co_return attached.second;
-  co_return co_await confirm(id, attached.first);
+  const Changed attached = co_await change(place.path(), job);
+  if (!attached.problem.empty()) co_return attached.problem;
+  if (!attached.warning.empty()) logger(LogModule::cache).warn("{}", loggable(attached.warning));
+  co_return co_await confirm(id, attached.kind);
+}
+
+asio::awaitable<Mounts::Changed> Mounts::change(std::string directory,
+                                                std::function<Changed()> work) {
+  while (!changing_.insert(directory).second) co_await sleep_for(directory_poll_period);
+  const auto result = std::make_shared<LateResult<Changed>>();
+  if (!DirectoryCalls::start({directory, [result, work] { result->set(work()); }}))
+    result->set({"waggled cannot start a thread; raise its limit of tasks"});
+  while (!result->is_set) co_await sleep_for(directory_poll_period);
+  changing_.erase(directory);
+  co_return result->value;
 }
 
 asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
@@ -398,15 +451,15 @@ asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
     if (volume.record.directory == directory && volume.record.kind != "detached") ids.push_back(id);
   }
   for (const std::string& id : ids) {
-    const std::function<std::string()> job = [place, tree = tree_of(id)] {
+    const std::function<Changed()> job = [place, tree = tree_of(id)] {
       const auto point = mirror::MountPoint::open_below(place.root, place.relative,
                                                         mirror::MountPoint::Parents::existing);
-      if (!point || !point->shows(tree)) return std::string();
+      if (!point || !point->shows(tree)) return Changed();
       const auto unmounted = point->detach();
-      return unmounted ? std::string() : unmounted.error().message;
+      return unmounted ? Changed() : Changed{unmounted.error().message};
     };
-    const std::string problem = co_await result_on(ordered(), job);
-    if (!problem.empty()) co_return problem;
+    const Changed changed = co_await change(directory, job);
+    if (!changed.problem.empty()) co_return changed.problem;
     co_await release_unless_shown(id);
   }
   co_return "";
@@ -436,14 +489,16 @@ asio::awaitable<void> Mounts::run_sweeps() {
 asio::awaitable<void> Mounts::release_ended() {
   std::map<std::string, Watched> places;
   for (const auto& [id, volume] : all())
-    places[id] = {static_cast<const VolumeState&>(volume), tree_of(id)};
-  const std::function<Sightings()> look = [places] { return look_at_all(places); };
+    places[id] = {static_cast<const VolumeState&>(volume), tree_of(id),
+                  changing_.contains(volume.record.directory)};
+  const std::function<Sightings()> look = [this, places] { return look_at_all(places, looks_); };
   const TimePoint looked_at = core_.now();
-  const Sightings sightings = co_await result_on(ordered(), look);
+  const Sightings sightings = co_await result_on(threads(Pool::records), look);
   std::vector<std::string> ended;
   std::vector<std::string> changed;
   for (const auto& [id, sighting] : sightings) {
     const VolumeState& before = places.at(id).volume;
+    if (!before.is_unmounted && changing_.contains(before.record.directory)) continue;
     const VolumeTable::Verdict verdict = table_.judge(looked_at, id, before, sighting);
     if (verdict == VolumeTable::Verdict::save) changed.push_back(id);
     if (verdict != VolumeTable::Verdict::release) continue;
@@ -463,7 +518,8 @@ void Mounts::note_lost(const Digest& digest) {
   for (const auto& [id, volume] : all()) {
     for (const SnapshotPtr& snapshot : volume.snapshots) {
       const auto file = std::ranges::find(snapshot->files, digest, &SnapshotEntry::digest);
-      if (file == snapshot->files.end() || !mark_lost(id, digest)) continue;
+      if (file == snapshot->files.end() || !mark_lost(id, digest) || volume.record.is_for_copy())
+        continue;
       logger(LogModule::cache)
           .error("{} in {} may have wrong bytes; {}", loggable(file->path),
                  loggable(volume.record.directory),
@@ -491,7 +547,7 @@ asio::awaitable<void> Mounts::repair(std::string id) {
   const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back] {
     return tree.relink(back);
   };
-  const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
+  const VolumeTree::Outcome outcome = co_await result_on(threads(Pool::trees), job);
   const auto volume = all().find(id);
   if (volume == all().end() || !outcome.problem.empty()) co_return;
   for (const Digest& digest : back) {

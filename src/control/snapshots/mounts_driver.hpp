@@ -4,6 +4,7 @@
 
 #include "base/time.hpp"
 #include "control/jobs/warm_directory.hpp"
+#include "control/snapshots/directory_calls_driver.hpp"
 #include "control/snapshots/volume_table.hpp"
 #include "control/snapshots/volume_tree_driver.hpp"
 
@@ -11,6 +12,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/thread_pool.hpp>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -34,6 +36,7 @@ struct MountRequest {
   bool replaces = false;  ///< a mount that the directory shows
   bool is_for_pod = false;
   std::optional<std::uint32_t> user{};  ///< see MountRecord
+  std::string site{};                   ///< see Volume
 };
 
 /// All calls on the executor's thread.
@@ -46,8 +49,9 @@ class Mounts {
   };
 
   /// @param core, content  must outlive the object
+  /// @param volume_prefix  from volume_prefix_of()
   Mounts(boost::asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
-         const std::string& data_dir);
+         const std::string& data_dir, std::string volume_prefix);
   ~Mounts();
   Mounts(const Mounts&) = delete;
   Mounts& operator=(const Mounts&) = delete;
@@ -56,7 +60,7 @@ class Mounts {
   void load(Snapshots& snapshots);
   /// Marks the files whose blobs have gone while waggled was down. @pre the slices are restored too
   void mark_missing();
-  /// Returns the existing volume if it has the same directory, files and layout, after it has
+  /// Returns the existing volume if it has the same directory, site, files and layout, after it has
   /// undone any changes to its tree.
   [[nodiscard]] boost::asio::awaitable<Created> create(std::vector<SnapshotPtr> snapshots,
                                                        MountRequest request);
@@ -82,13 +86,26 @@ class Mounts {
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return table_.all(); }
   [[nodiscard]] const VolumeTable& table() const { return table_; }
+  [[nodiscard]] const std::string& volume_prefix() const { return volume_prefix_; }
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
 
  private:
+  /// Long work of one kind does not delay the others. `copies` builds the trees of `waggle get`.
+  enum class Pool : std::uint8_t { records, trees, copies };
+  /// The result of a change to a user's directory.
+  struct Changed {
+    std::string problem{};
+    std::string kind{};  ///< see MountRecord
+    std::string warning{};
+  };
+
   /// Other users may enter it only for a link, because every mount table shows a bind mount's id.
   [[nodiscard]] std::string folder_of(const std::string& id) const { return directory_ + "/" + id; }
   [[nodiscard]] std::string record_of(const std::string& id) const {
     return folder_of(id) + ".mount";
+  }
+  [[nodiscard]] std::string site_file_of(const std::string& id) const {
+    return folder_of(id) + "/site";
   }
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
   /// An empty file that says that the volume's copy of the blob may be wrong.
@@ -105,6 +122,8 @@ class Mounts {
   /// Makes the volume's tree match its snapshot. @param is_new  nobody uses the tree yet
   boost::asio::awaitable<Created> fill(std::string id, bool is_new, bool is_for_pod);
   boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place, bool replaces);
+  /// One at a time for each directory. @param work  must own all that it touches
+  boost::asio::awaitable<Changed> change(std::string directory, std::function<Changed()> work);
   boost::asio::awaitable<std::string> save(std::string id);
   /// Waits for a sweep that begins after this call. All callers of that time share it.
   boost::asio::awaitable<void> sweep_until(std::chrono::steady_clock::time_point deadline);
@@ -112,9 +131,9 @@ class Mounts {
   boost::asio::awaitable<void> release_ended();
   boost::asio::awaitable<void> repair(std::string id);
   boost::asio::awaitable<void> run_upkeep();
-  /// Its threads start with the first mount.
-  [[nodiscard]] boost::asio::any_io_executor threads();
-  /// For the records and for looks at mounts, which must keep their order.
+  /// A pool's threads start with its first use.
+  [[nodiscard]] boost::asio::any_io_executor threads(Pool pool);
+  /// For the records, which must keep their order.
   [[nodiscard]] boost::asio::any_io_executor ordered();
 
   boost::asio::any_io_executor executor_;
@@ -122,13 +141,16 @@ class Mounts {
   ContentPath& content_;
   cache::StorePaths store_;
   std::string directory_;
+  std::string volume_prefix_;
   VolumeTable table_;
   std::vector<std::function<void()>> next_sweep_;  ///< its waiters
   std::set<std::string> creating_;                 ///< directories for which create() is running
+  std::set<std::string> changing_;  ///< the same for change(); looks at them do not count
+  DirectoryCalls looks_;            ///< belongs to the running sweep
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   std::atomic<bool> is_stopping_ = false;
-  std::unique_ptr<boost::asio::thread_pool> threads_;
+  std::array<std::unique_ptr<boost::asio::thread_pool>, 3> pools_;
   boost::asio::any_io_executor ordered_;
 };
 

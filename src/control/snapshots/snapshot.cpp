@@ -4,6 +4,7 @@
 #include "base/limits.hpp"
 #include "base/msg.hpp"
 #include "content/shared_lookups.hpp"
+#include "mirror/publications/publication_name.hpp"
 
 #include <xxhash.h>
 
@@ -133,6 +134,10 @@ std::vector<std::string> MountRecord::snapshot_ids() const {
   std::vector<std::string> ids{snapshot_id};
   ids.insert(ids.end(), further_ids.begin(), further_ids.end());
   return ids;
+}
+
+bool MountRecord::is_for_copy() const {
+  return directory.substr(directory.rfind('/') + 1).starts_with(mirror::copied_volume_prefix);
 }
 
 std::string MountRecord::encode() const {

@@ -79,6 +79,8 @@ struct MountRecord {
 
   [[nodiscard]] std::vector<std::string> snapshot_ids() const;
   [[nodiscard]] bool is_ending() const { return kind == "detaching" || kind == "detached"; }
+  /// True if `waggle get` copies the tree, and nobody mounts it.
+  [[nodiscard]] bool is_for_copy() const;
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<MountRecord> decode(std::string_view file);
 };

@@ -48,7 +48,8 @@ MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_pat
                     {"files", files},
                     {"damaged_files", volume.lost.size()}};
   if (!with.empty()) json["with"] = with;
-  if (shows_path) json.update({{"volume", id}, {"path", mounts.tree_of(id)}});
+  if (shows_path)
+    json.update({{"volume", id}, {"path", mounts.tree_of(id)}, {"site", volume.site}});
   return json;
 }
 
@@ -145,7 +146,7 @@ SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* reques
   std::stable_sort(list.begin(), list.end(), [](const MountJson& a, const MountJson& b) {
     return a["directory"] < b["directory"];
   });
-  co_return ops::api_json({{"mounts", list}});
+  co_return ops::api_json({{"mounts", list}, {"volume_prefix", mounts.volume_prefix()}});
 }
 
 SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* request) {

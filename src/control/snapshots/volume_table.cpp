@@ -2,6 +2,7 @@
 #include "control/snapshots/volume_table.hpp"
 
 #include "base/assert.hpp"
+#include "base/crypto/sha256.hpp"
 #include "node/store/inventory.hpp"
 
 #include <algorithm>
@@ -44,22 +45,27 @@ VolumeTable::Verdict judge_volume(Volume& volume, const MountSighting& sighting,
 
 }  // namespace
 
+std::string volume_prefix_of(const std::string& cluster, const std::string& node) {
+  return sha256_of(as_bytes(cluster + "\n" + node)).hex().substr(0, 8);
+}
+
 void VolumeTable::add(TimePoint now, const std::string& id, MountRecord record,
-                      std::vector<SnapshotPtr> snapshots) {
+                      std::vector<SnapshotPtr> snapshots, const std::string& site) {
   WAGGLE_ASSERT(!volumes_.contains(id));
   Volume& volume = volumes_[id];
   volume.record = std::move(record);
+  volume.site = site.empty() ? id : site;
   set_snapshots(now, volume, std::move(snapshots));
 }
 
 std::string VolumeTable::reuse(TimePoint now, const MountRecord& wanted,
-                               const std::vector<SnapshotPtr>& snapshots) {
+                               const std::vector<SnapshotPtr>& snapshots, const std::string& site) {
   const auto is_same = [](const SnapshotPtr& a, const SnapshotPtr& b) {
     return a->has_same_files(*b);
   };
   for (auto& [id, volume] : volumes_) {
     const MountRecord& record = volume.record;
-    if (record.directory != wanted.directory || record.layout != wanted.layout ||
+    if (!volume.is_at(wanted.directory, site) || record.layout != wanted.layout ||
         record.user != wanted.user || record.is_ending() || volume.is_unmounted)
       continue;
     if (record.snapshot_ids() == wanted.snapshot_ids() &&
@@ -125,9 +131,10 @@ bool VolumeTable::set_lost(const std::string& id, const Digest& blob, bool is_lo
   return is_lost ? volume->lost.insert(blob).second : volume->lost.erase(blob) > 0;
 }
 
-std::vector<SnapshotPtr> VolumeTable::shown_at(const std::string& directory) const {
+std::vector<SnapshotPtr> VolumeTable::shown_at(const std::string& directory,
+                                               const std::string& site) const {
   for (const auto& [id, volume] : volumes_) {
-    if (volume.is_shown && volume.record.directory == directory) return volume.snapshots;
+    if (volume.is_shown && volume.is_at(directory, site)) return volume.snapshots;
   }
   return {};
 }

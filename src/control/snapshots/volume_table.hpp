@@ -16,12 +16,16 @@ namespace waggle::node {
 
 class Inventory;
 
+/// The 8 hex digits with which the ids of a node's volumes begin. They tell whose a link on a
+/// shared file system is, also after the data directory was emptied.
+[[nodiscard]] std::string volume_prefix_of(const std::string& cluster, const std::string& node);
+
 struct MountSighting {
   enum class State : std::uint8_t {
     shown,      ///< the directory shows the tree
     elsewhere,  ///< it does not, but another mount does
     absent,     ///< it does not, and neither does any other mount that waggled sees
-    unknown,    ///< waggled may not look
+    unknown,    ///< waggled may not look, or the file system does not answer
   };
   State state = State::unknown;
   std::uint64_t parent_inode = 0;  ///< 0 if there is no such directory
@@ -42,10 +46,20 @@ struct VolumeState {
 };
 
 struct Volume : VolumeState {
+  static constexpr std::size_t site_bytes_max = 64;
+
+  /// Tells apart directories with one path, such as those in the private /tmp of two jobs. It is
+  /// the volume's id if the caller has named none.
+  std::string site{};
   std::vector<SnapshotPtr> snapshots{};  ///< without those whose files were lost
   std::optional<TimePoint> ready_at{};   ///< nullopt while its tree is being built
   std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
   bool is_shown = false;    ///< by its directory, at the last look
+
+  /// @param wanted_site  empty: any
+  [[nodiscard]] bool is_at(const std::string& directory, const std::string& wanted_site) const {
+    return record.directory == directory && (wanted_site.empty() || wanted_site == site);
+  }
 };
 
 /// Calls with an unknown id do nothing.
@@ -63,10 +77,11 @@ class VolumeTable {
 
   /// @pre the id is new
   void add(TimePoint now, const std::string& id, MountRecord record,
-           std::vector<SnapshotPtr> snapshots);
-  /// The id of a volume with this directory, layout and files; else empty.
+           std::vector<SnapshotPtr> snapshots, const std::string& site = {});
+  /// The id of a volume with this directory, site, layout and files; else empty.
   [[nodiscard]] std::string reuse(TimePoint now, const MountRecord& wanted,
-                                  const std::vector<SnapshotPtr>& snapshots);
+                                  const std::vector<SnapshotPtr>& snapshots,
+                                  const std::string& site = {});
   void set_ready(TimePoint now, const std::string& id);
   /// @param kind  see MountRecord  @return nullopt if the volume has ended
   [[nodiscard]] std::optional<Verdict> confirm(const std::string& id, const std::string& kind);
@@ -84,7 +99,8 @@ class VolumeTable {
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
   /// As of the last look. Empty if waggled has seen no mount there.
-  [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory) const;
+  [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory,
+                                                  const std::string& site = {}) const;
   [[nodiscard]] std::set<std::string> snapshot_ids() const;
 
  private:

@@ -52,6 +52,11 @@ int write_tree_file(const std::string& path, const VolumeFile& wanted,
 
 }  // namespace
 
+std::uint64_t VolumeTree::inode_of(const Digest& blob) const {
+  struct stat status {};
+  return ::stat(store_.blob(blob).c_str(), &status) == 0 ? status.st_ino : 0;
+}
+
 VolumeLayout VolumeTree::read_layout() const {
   using mirror::StoredListing;
   VolumeLayout layout;
@@ -98,7 +103,8 @@ int VolumeTree::verify(const VolumeFile& file, const std::string& path) const {
     return EBADMSG;
   cache::FileStat times;
   times.modified_ns = status.st_mtim.tv_nsec;
-  if (times.is_unchanged() && (status.st_mode & 0777) == mode_of(file)) return 0;
+  const bool is_marked = times.is_unchanged() && (status.st_mode & 0777) == mode_of(file);
+  if (is_marked && !hashes_all_ && !file.offset) return 0;
   const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!opened.is_open()) return errno;
   mirror::FileHasher hasher({file.path, file.size, file.digest.hex()});
@@ -108,6 +114,7 @@ int VolumeTree::verify(const VolumeFile& file, const std::string& path) const {
   });
   if (!read && is_cancelled_()) return ECANCELED;
   if (!read || !hasher.matches()) return EBADMSG;
+  if (is_marked) return 0;
   static_cast<void>(cache::posix_file_ops().set_read_only(opened.get()));
   if (!file.offset) return 0;
   // Python uses a .pyc file only if its source has the time that it had at compilation.
@@ -141,7 +148,6 @@ int VolumeTree::place(const VolumeFile& file, const std::string& path,
 
 void VolumeTree::note(Outcome& outcome, const VolumeFile& file, int number) {
   if (number == 0) return;
-  if (number == EBADMSG) outcome.damaged.insert(file.blob);
   std::string cause = std::generic_category().message(number);
   if (number == EBADMSG) cause = "the cached copy is damaged";
   if (number == EEXIST) cause = "another file or a directory has the same name";
@@ -235,8 +241,10 @@ VolumeTree::Outcome VolumeTree::add_missing(
   for (const VolumeFile& file : layout.files) {
     if (kept.contains(file.path)) continue;
     const auto other = foreign.find(file.blob);
-    const int number = place(file, root_ + "/" + file.path,
-                             other == foreign.end() ? nullptr : other->second.get());
+    const cache::BlobFile* source = other == foreign.end() ? nullptr : other->second.get();
+    const std::uint64_t inode = source != nullptr ? source->inode() : inode_of(file.blob);
+    const int number = place(file, root_ + "/" + file.path, source);
+    if (number == EBADMSG) outcome.damaged.emplace(file.blob, inode);
     note(outcome, file, number);
     if (number != 0 && number != EBADMSG) return outcome;
   }

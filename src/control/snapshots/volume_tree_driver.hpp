@@ -18,24 +18,28 @@ class VolumeTree {
  public:
   struct Outcome {
     std::string problem;
-    std::set<Digest> damaged{};  ///< blobs whose files are missing or wrong
+    /// Blobs whose files are wrong or missing, with their inodes or 0. Another job may have
+    /// replaced such a file since.
+    std::map<Digest, std::uint64_t> damaged{};
   };
 
-  /// @param layout  "hf-cache" needs snapshots of the Hub
+  /// @param record  its layout "hf-cache" needs snapshots of the Hub
   /// @param reader  set: no other user but root and waggled's may enter the tree
   /// @param is_cancelled  asked during long reads
   VolumeTree(cache::StorePaths store, std::string root, std::vector<SnapshotPtr> snapshots,
-             const std::string& layout, std::optional<std::uint32_t> reader,
+             const MountRecord& record, std::optional<std::uint32_t> reader,
              std::function<bool()> is_cancelled)
       : store_(std::move(store)),
         root_(std::move(root)),
         snapshots_(std::move(snapshots)),
-        is_hub_cache_(layout == "hf-cache"),
+        is_hub_cache_(record.layout == "hf-cache"),
+        hashes_all_(record.is_for_copy()),
         reader_(reader),
         is_cancelled_(std::move(is_cancelled)) {}
 
   /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
-  /// something has written to since it was verified is verified again.
+  /// something has written to since it was verified is verified again. So are all copies, which no
+  /// scrub reads, and all files for `waggle get`.
   /// @param foreign  the blobs without a file of their own in the cache; they are copied
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign) const;
   /// Replaces the files of these blobs by the cache's present ones.
@@ -46,6 +50,8 @@ class VolumeTree {
 
  private:
   [[nodiscard]] VolumeLayout read_layout() const;
+  /// 0 if the cache has no such file.
+  [[nodiscard]] std::uint64_t inode_of(const Digest& blob) const;
   /// @param directory  below the root; empty: the root  @return false, with errno set
   [[nodiscard]] bool set_writable(const std::string& directory, bool is_writable) const;
   /// @return 0, an errno, or EBADMSG if the bytes are wrong
@@ -64,6 +70,7 @@ class VolumeTree {
   std::string root_;
   std::vector<SnapshotPtr> snapshots_;
   bool is_hub_cache_;
+  bool hashes_all_;
   std::optional<std::uint32_t> reader_;
   std::function<bool()> is_cancelled_;
 };

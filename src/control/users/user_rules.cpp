@@ -29,6 +29,7 @@ std::string user_problem(const ops::NodeCommand& command, const Config& config) 
                            .replace = command.replace,
                            .offline = command.offline,
                            .with = command.with,
+                           .site = command.site,
                            .caller = command.caller};
   if (allowed != command)
     return "only an operator can use --pin, --to, --from and --mount; use `waggle mount` or "

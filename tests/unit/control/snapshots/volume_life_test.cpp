@@ -380,6 +380,19 @@ TEST_SUITE("control/volume_life") {
     CHECK(evictions > 0);
   }
 
+  TEST_CASE("a volume is reused for its own site, and for a caller that names none") {
+    LifeDisk disk;
+    LifeDaemon daemon(disk);
+    const std::vector<SnapshotPtr> snapshots{std::make_shared<const Snapshot>()};
+    const MountRecord record{"/tmp/model", "files", snapshots.front()->id()};
+    daemon.volumes.add({}, "a", record, snapshots, "first job");
+    daemon.volumes.add({}, "b", record, snapshots);
+    CHECK(daemon.volumes.reuse({}, record, snapshots, "first job") == "a");
+    CHECK(daemon.volumes.reuse({}, record, snapshots, "second job").empty());
+    CHECK(daemon.volumes.reuse({}, record, snapshots, "b") == "b");
+    CHECK_FALSE(daemon.volumes.reuse({}, record, snapshots).empty());
+  }
+
   TEST_CASE("a pin of one version does not protect another that shares a segment") {
     LifeDisk disk;
     LifeDaemon daemon(disk);
