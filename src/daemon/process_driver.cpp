@@ -14,6 +14,11 @@
 
 #include <malloc.h>
 #include <sys/resource.h>
+#include <unistd.h>
+
+// Null without LeakSanitizer.
+// NOLINTNEXTLINE(readability-identifier-naming): the sanitizer's name
+extern "C" [[gnu::weak]] void __lsan_do_leak_check();
 
 namespace waggle::node {
 namespace {
@@ -33,6 +38,15 @@ void keep_buffers_mapped() {
   constexpr int bytes = 2 * waggle::limits::chunk_bytes_max;
   (void)::mallopt(M_MMAP_THRESHOLD, bytes);
   (void)::mallopt(M_TRIM_THRESHOLD, bytes);
+}
+
+/// For when the daemon's parts have finished their writes and are gone. The coroutines of
+/// unfinished jobs and requests still refer to those parts, and may own threads, so no further
+/// destructor runs.
+[[noreturn]] void exit_without_unwinding(int code) {
+  (void)std::fflush(nullptr);
+  if (__lsan_do_leak_check != nullptr) __lsan_do_leak_check();
+  ::_exit(code);
 }
 
 }  // namespace
@@ -58,8 +72,10 @@ int run_daemon(const std::string& path, bool check) {
   log_warnings(config);
   raise_descriptor_limit();
   keep_buffers_mapped();
-  Daemon daemon(std::move(config), [path] { return load_configuration(path); });
-  return daemon.run();
+  static const auto context = std::make_shared<boost::asio::io_context>(1);
+  const int code =
+      Daemon(std::move(config), [path] { return load_configuration(path); }, context).run();
+  exit_without_unwinding(code);
 }
 
 }  // namespace waggle::node

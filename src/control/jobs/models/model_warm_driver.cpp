@@ -46,9 +46,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   void start() override { spawn(&ModelWarm::begin); }
 
   void cancel() override {
+    writer_.reset();  // first, because its threads may be copying from a reader
     blobs_.cancel();
     builder_.cancel();
-    writer_.reset();
   }
 
   bool stop(const std::string& problem) override {
