@@ -4,6 +4,7 @@ In `pair` a node takes a blob from its only holder; the value is its rate over t
 blob at once; the value is a release's time over this build's."""
 
 import argparse
+import itertools
 import os
 import statistics
 from typing import Any
@@ -43,14 +44,14 @@ def main() -> None:
     parser.add_argument("--release", required=True, help="the directory of the programs to compare with")
     parser.add_argument("--rows", default="pair,crowd")
     parser.add_argument("--mib", type=int, default=256)
-    parser.add_argument("--limit", type=float, default=10, help="MB/s")
+    parser.add_argument("--limit", type=float, nargs="+", default=[10, 24], help="MB/s")
     parser.add_argument("--runs", type=int, default=3)
     options = parser.parse_args()
-    limit = int(options.limit * 1e6)
     with Scratch() as scratch:
         blobs = scratch.dir("blobs")
         name = make_blob(blobs, options.mib * MIB)
-        for row in options.rows.split(","):
+        for row, limit_mb in itertools.product(options.rows.split(","), options.limit):
+            limit = int(limit_mb * 1e6)
             runs = [run_once(blobs, name, limit, 2 if row == "pair" else 3) for _ in range(options.runs)]
             other, goal, unit = options.mib * MIB / limit, PAIR_GOAL, "of the limit"
             if row == "crowd":
@@ -59,7 +60,7 @@ def main() -> None:
                 goal, unit = CROWD_GOAL, "of the release's rate"
             values = sorted(round(other / seconds, 2) for seconds, _ in runs)
             value = statistics.median(values)
-            report(f"connections/{row}", {"mib": options.mib, "limit_mb": options.limit, "runs": options.runs}, value=value,
+            report(f"connections/{row}", {"mib": options.mib, "limit_mb": limit_mb, "runs": options.runs}, value=value,
                    unit=unit, spread=[values[0], values[-1]], goal=goal, met=value >= goal, seconds=round(other / value, 2),
                    peak_mib=max(peak for _, peak in runs))
 

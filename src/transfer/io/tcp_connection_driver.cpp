@@ -231,7 +231,8 @@ void TcpConnection::write() {
     Batch written = std::move(write_->batch);
     const TimePoint now = steady_now();
     const Duration took = now - write_->begin;
-    if (const auto limit = unsent_limit_.written(now, written.size))
+    if (const auto limit =
+            unsent_limit_.written(now, written.size, queue_->connections_in_use() == 1))
       static_cast<void>(
           ::setsockopt(socket_->get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &*limit, sizeof(*limit)));
     write_.reset();
