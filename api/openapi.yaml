@@ -277,7 +277,7 @@ paths:
   /api/v1/pause:
     post:
       summary: Stop or resume starting transfers with peers. Unix socket only.
-      description: Clients of a paused node get what is cached, and the rest from upstream. A restart ends the pause.
+      description: Clients of a paused node get what is cached, and the rest from upstream. The answer comes when the state is on the disk. After a 409 it applies, but a restart may undo it.
       operationId: pause
       parameters:
         - { name: for, in: query, required: false, schema: { type: string }, example: 10m, description: "a duration; default: until resumed" }
@@ -293,6 +293,7 @@ paths:
                 properties: { paused: { type: boolean }, pause_seconds_left: { type: number, nullable: true } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/bench/net:
     get:
       summary: The latest network benchmark. A run that nobody polls for 3 s is canceled.

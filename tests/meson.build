@@ -9,5 +9,5 @@ subdir('slow_sync')
 subdir('clock_ahead')
 subdir('machine_faults')
 
-alias_target('e2e_programs', built_programs, csi_programs, garbage_blaster, histories, waggled_liar, slow_sync, clock_ahead, machine_faults)
+alias_target('e2e_programs', built_programs, csi_programs, garbage_blaster, histories, waggled_liar, slow_sync, sync_gate, clock_ahead, machine_faults)
 test('docs', python, args: files('docs/check_docs.py'))

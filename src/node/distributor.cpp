@@ -433,7 +433,8 @@ std::vector<NodeId> Distributor::holders_of(const Digest& digest) {
 }
 
 bool Distributor::is_available(const Digest& digest) {
-  if (inventory_.size_here(digest) && inventory_.disk().is_readable()) return true;
+  const bool is_here = inventory_.size_here(digest) || inventory_.is_committing(digest);
+  if (is_here && inventory_.disk().is_readable()) return true;
   std::array<NodeId, 8> sample;
   const std::size_t count = std::min(holders(digest, sample), sample.size());
   return std::ranges::any_of(std::span(sample).first(count), [this](const NodeId& node) {

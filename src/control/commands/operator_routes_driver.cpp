@@ -1,6 +1,7 @@
 // Reads each route's parameters and writes its JSON. The fields: api/openapi.yaml.
 #include "control/commands/operator_routes_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "config/config_value.hpp"
 #include "control/admin/admin_server_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
@@ -23,6 +24,8 @@ namespace {
 
 namespace asio = boost::asio;
 using RouteJson = nlohmann::ordered_json;
+
+constexpr Duration pause_poll_interval = std::chrono::milliseconds(2);
 
 RouteJson seconds_or_null(std::optional<Duration> time) {
   return time ? RouteJson(to_seconds(*time)) : RouteJson(nullptr);
@@ -89,16 +92,35 @@ class OperatorRoutes::Handlers {
     co_await respond(exchange, std::move(response));
   }
 
-  ops::ApiResponse pause(const ops::ApiRequest& request) {
+  asio::awaitable<void> pause(mirror::HttpExchange* exchange, const ops::ApiRequest* request) {
+    const ops::CommandStart started = start_pause(*request);
+    auto outcome = pause_outcome(started);
+    for (; !outcome; outcome = pause_outcome(started)) co_await sleep_for(pause_poll_interval);
+    co_await respond(exchange, *std::move(outcome));
+  }
+
+  ops::CommandStart start_pause(const ops::ApiRequest& request) {
     const std::string resume = request.parameter("resume").value_or("false");
     if (resume != "true" && resume != "false")
-      return ops::api_error(400, "NOT_BEGUN", "the parameter 'resume' must be true or false");
+      return {0, "the parameter 'resume' must be true or false"};
     ops::Parameters parameters{{"verb", resume == "true" ? "resume" : "pause"}};
     if (const auto time = request.parameter("for")) parameters.emplace_back("for", *time);
     std::string problem;
-    if (const auto command = ops::NodeCommand::parse(parameters, problem))
-      problem = deps_.commands.start(*command, {}).problem;
-    if (!problem.empty()) return ops::api_error(400, "NOT_BEGUN", problem);
+    const auto command = ops::NodeCommand::parse(parameters, problem);
+    return command ? deps_.commands.start(*command, {}) : ops::CommandStart{0, problem};
+  }
+
+  /// nullopt while the command runs.
+  [[nodiscard]] std::optional<ops::ApiResponse> pause_outcome(
+      const ops::CommandStart& started) const {
+    if (!started.problem.empty()) return ops::api_error(400, "NOT_BEGUN", started.problem);
+    const auto info = deps_.commands.find(started.id);
+    if (!info)
+      return ops::api_error(409, "NOT_DONE", "other commands have displaced the result",
+                            "repeat the command");
+    if (!info->has_ended()) return std::nullopt;
+    if (!info->has_succeeded())
+      return ops::api_error(409, "NOT_DONE", info->nodes.front().progress.problem);
     CoreLoop& core = deps_.core;
     return ops::api_json(
         {{"paused", core.is_paused()},
@@ -144,7 +166,7 @@ OperatorRoutes::OperatorRoutes(const asio::any_io_executor& executor, const Deps
                     }});
   server.add_route({"POST", "/api/v1/pause", Access::admin,
                     [this](Exchange& exchange, const ops::ApiRequest& request) {
-                      return respond(&exchange, handlers_->pause(request));
+                      return handlers_->pause(&exchange, &request);
                     }});
   server.add_route({"POST", "/api/v1/bench/net", Access::admin,
                     [this](Exchange& exchange, const ops::ApiRequest& request) {

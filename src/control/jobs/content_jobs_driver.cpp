@@ -40,10 +40,7 @@ constexpr const char* too_many_jobs =
 
 BlobStorage storage_of(const Inventory& inventory, const Digest& digest) {
   if (inventory.size_here(digest)) return BlobStorage::complete;
-  for (const auto& [key, copy] : inventory.catalog().copies_of(digest)) {
-    if (copy.users > 0 && copy.held.all()) return BlobStorage::committing;
-  }
-  return inventory.being_written().contains(digest) ? BlobStorage::committing : BlobStorage::absent;
+  return inventory.is_committing(digest) ? BlobStorage::committing : BlobStorage::absent;
 }
 
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.
@@ -274,14 +271,8 @@ JobStart ContentJobs::start_unmount(const ops::NodeCommand& command) {
 }
 
 JobStart ContentJobs::switch_pause(const ops::NodeCommand& command, const std::string& origin) {
-  if (command.verb == "pause") {
-    pause_->pause(pause_duration(command), command.duration, origin);
-  } else {
-    pause_->resume(origin);
-  }
-  const auto progress = std::make_shared<JobProgress>(steady_now(), "");
-  progress->end(steady_now());
-  return {progress};
+  if (command.verb == "resume") return {pause_->resume(origin)};
+  return {pause_->pause(pause_duration(command), command.duration, origin)};
 }
 
 JobStart ContentJobs::start_bench(const ops::NodeCommand& command, const NodeId& sender) {

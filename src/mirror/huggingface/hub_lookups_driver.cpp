@@ -121,7 +121,9 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
   const auto answer = co_await fetch_with_retries(flight);
   const bool is_throttled = answer && answer->record.status == 429;
   if (answer && answer->body) {
-    flight->answer(answer);  // this node's callers need not wait for the disk
+    // This node need not wait for the disk. Other nodes are told once they can read the body.
+    shared_.keep(question.name, answer->record.to_name(), content::SharedLookups::Reach::node);
+    flight->answer(answer);
     co_await store_small_blob(&store_, question.owner, answer->body, answer->record.digest.value());
   }
   share(question, answer);

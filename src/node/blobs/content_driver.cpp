@@ -377,6 +377,12 @@ ContentDriver::Reader ContentDriver::open_local(const content::BlobRef& blob, co
 
 ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, const Range& range,
                                                Grant grant) {
+  const bool is_named_blob = !blob.origin->is_server() && !blob.origin->is_part();
+  if (is_named_blob && deps_.distributor.inventory().being_written().contains(blob.digest)) {
+    const ByteView bytes = deps_.small_copies().unwritten(blob.digest);
+    return std::make_unique<FixedReader>(content::BlobInfo{bytes.size(), content::Source::local},
+                                         std::string(as_text(bytes)));
+  }
   const auto is_held = [&] {
     return grant != Grant::isolated && deps_.distributor.has_holder(blob.digest);
   };
@@ -401,8 +407,7 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   if (origin.size() > limits::origin_bytes_max)
     return open_unshared(blob, range, "the name of its server is too long");
   // Parts of objects are reported as one download, and may be replicas, so they keep to swarms.
-  if (failure && !blob.origin->is_server() && !blob.origin->is_part() &&
-      blob.size.value_or(UINT64_MAX) <= SmallCopies::bytes_max)
+  if (failure && is_named_blob && blob.size.value_or(UINT64_MAX) <= SmallCopies::bytes_max)
     return open_small(blob, range, origin);
   return open_shared(blob, range, origin);
 }

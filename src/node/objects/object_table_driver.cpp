@@ -181,7 +181,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
   }
   void start_copy(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
                   bool is_repair) override {
-    copies_.start(id, piece, std::move(sources), is_repair);
+    copies_.start(id, piece, std::move(sources), is_repair, uploads_.has_stored(piece.digest));
   }
   void cancel_copy(objects::CopyId id) override { copies_.cancel(id); }
   void write_journal(objects::JournalWrite step) override {

@@ -39,14 +39,15 @@ ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreL
       timer_(executor, boost::asio::steady_timer::time_point::max()) {}
 
 void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
-                          std::vector<NodeId> sources, bool is_repair) {
-  copies_.emplace(id, Copy{piece, std::move(sources), is_repair});
+                          std::vector<NodeId> sources, bool is_repair, bool is_upload) {
+  copies_.emplace(id, Copy{piece, std::move(sources), is_repair, is_upload});
   post(id, [this, id](Copy& copy) { begin(id, copy); });
 }
 
 void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
   if (is_out_of_order(core_.inventory().disk())) return finish(id, objects::CopyResult::no_room);
-  if (restorer_.is_verified(copy.piece)) return finish(id, objects::CopyResult::stored);
+  if (copy.is_upload && restorer_.is_verified(copy.piece))
+    return finish(id, objects::CopyResult::stored);
   if (!restorer_.has_material(copy.piece.digest)) return open(id, copy);
   spawn(timer_.get_executor(), restorer_.salvage(copy.piece, copy.sources),
         [this, id](bool is_good) {
@@ -81,6 +82,7 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   if (!has_room) return finish(id, objects::CopyResult::no_room);
   // A reader would get the file that could not be verified or copied.
   if (is_here) return finish(id, objects::CopyResult::failed);
+  copy.has_joined = core_.inventory().catalog().is_being_downloaded(piece.digest);
   core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
   copy.reader = store_.open(
@@ -112,6 +114,7 @@ content::Async<void> ReplicaCopies::download(Copy* copy) {
 
 void ReplicaCopies::download_ended(objects::CopyId id, const Copy& copy,
                                    boost::system::error_code error) {
+  if (!copy.reader) return;  // check() has seen the commit first
   if (error) {
     // After a store that failed, the reader reports the failure of its fallback instead.
     const bool has_room = error != mirror::MirrorError::not_stored &&
@@ -146,7 +149,17 @@ void ReplicaCopies::check() {
                                                          : copy_stall_check_interval);
     }
   }
-  for (const auto& [id, result] : ended) finish(id, result);
+  for (const auto& [id, result] : ended) {
+    const auto copy = copies_.find(id);
+    if (result != objects::CopyResult::stored || copy == copies_.end() ||
+        !copy->second.has_joined) {
+      finish(id, result);
+      continue;
+    }
+    copy->second.reader.reset();
+    copy->second.arrived_bytes = 0;
+    begin(id, copy->second);
+  }
 }
 
 void ReplicaCopies::check_within(Duration delay) {

@@ -32,8 +32,10 @@ class ReplicaCopies {
                 content::BlobStore& store, ReplicaRestorer& restorer, Finished finished);
 
   /// Neither call feeds the core loop before it returns.
+  /// @param is_upload  this node has just written the file. Any other file that is here is read
+  ///                   again, because it may have been damaged since its last check
   void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
-             bool is_repair);
+             bool is_repair, bool is_upload);
   void cancel(objects::CopyId id);
 
  private:
@@ -41,6 +43,8 @@ class ReplicaCopies {
     content::Piece piece;
     std::vector<NodeId> sources;
     bool is_repair = false;
+    bool is_upload = false;
+    bool has_joined = false;  ///< the download was running already, so its file is read again too
     std::unique_ptr<content::BlobReader> reader{};
     std::uint64_t arrived_bytes = 0;
     TimePoint deadline = TimePoint::max();  ///< of the next progress

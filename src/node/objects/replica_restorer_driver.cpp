@@ -120,6 +120,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
 boost::asio::awaitable<bool> ReplicaRestorer::verify(Digest digest) {
   const cache::Catalog& catalog = deps_.core.inventory().catalog();
   const BlobLayout layout(catalog.find_blob(digest)->size);
+  deps_.payload.forget_blob(digest);  // earlier checks do not count
   for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
     mirror::CallbackGate<bool> gate(deps_.calls.executor());
     deps_.local.check_chunk(digest, ChunkIndex{i}, gate.callback());

@@ -164,6 +164,7 @@ class UploadWriters::Writer final : public content::BlobWriter {
   ~Writer() override {
     if (remote_) remote_->close();
     if (spooled_) owner_.spooled_.erase(*spooled_);
+    if (stored_) owner_.stored_.erase(*stored_);
   }
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
@@ -192,8 +193,9 @@ class UploadWriters::Writer final : public content::BlobWriter {
     };
     if (remote_) return run_remote(nullptr, std::move(spooled));
     local_->async_commit([this, done, spooled](const Result<content::Piece>& piece) {
-      if (piece) return done(piece);
-      run_remote(nullptr, spooled);
+      if (!piece) return run_remote(nullptr, spooled);
+      stored_ = owner_.stored_.insert(piece->digest);
+      done(piece);
     });
   }
 
@@ -213,6 +215,7 @@ class UploadWriters::Writer final : public content::BlobWriter {
   std::unique_ptr<content::BlobWriter> local_;
   std::shared_ptr<Remote> remote_;
   std::optional<std::multimap<Digest, NodeId>::iterator> spooled_;
+  std::optional<std::multiset<Digest>::iterator> stored_;
   std::uint64_t size_ = 0;
   std::uint64_t expected_bytes_ = 0;
 };

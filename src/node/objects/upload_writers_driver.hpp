@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace waggle::node {
@@ -29,6 +30,8 @@ class UploadWriters final : public content::BlobWriters {
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create(Observer observer) override;
   /// The node on which a live writer has committed this blob, unless that is this node.
   [[nodiscard]] std::optional<NodeId> spool_of(const Digest& digest) const;
+  /// True if a running upload has written this node's file of the blob.
+  [[nodiscard]] bool has_stored(const Digest& digest) const { return stored_.contains(digest); }
 
  private:
   class Writer;
@@ -38,6 +41,7 @@ class UploadWriters final : public content::BlobWriters {
   PeerCalls& calls_;
   boost::asio::any_io_executor workers_;  ///< touch no disk
   boost::asio::any_io_executor readers_;
+  std::multiset<Digest> stored_;
   std::multimap<Digest, NodeId> spooled_;
 };
 

@@ -52,8 +52,10 @@ void SmallCopies::keep(const Digest& digest, std::shared_ptr<const Bytes> bytes,
 }
 
 void SmallCopies::store(const Digest& digest, std::shared_ptr<const Bytes> bytes) {
+  unwritten_.emplace(digest, bytes);
   writers_.store_copy(digest, std::move(bytes), [this, digest] {
     core_.inventory().end_writing(digest);
+    unwritten_.erase(digest);
     while (const auto waiter = waiting_.extract(digest)) waiter.mapped()();
   });
 }

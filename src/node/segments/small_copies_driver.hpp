@@ -33,6 +33,8 @@ class SmallCopies {
   /// Stores bytes that have this digest, or joins their running write. `done` runs when that has
   /// ended, well or not.
   void keep(const Digest& digest, std::shared_ptr<const Bytes> bytes, std::function<void()> done);
+  /// The bytes of a blob that waits for the disk. @pre it is in Inventory::being_written()
+  [[nodiscard]] ByteView unwritten(const Digest& digest) const { return *unwritten_.at(digest); }
   /// The body of the reply to a `read_blob`; empty if this node has no such small blob.
   boost::asio::awaitable<Bytes> answer(DirectoryMessage request);
 
@@ -45,6 +47,7 @@ class SmallCopies {
   Directory& directory_;
   LocalBlobs& local_;
   CacheWriters& writers_;
+  std::map<Digest, std::shared_ptr<const Bytes>> unwritten_;
   std::multimap<Digest, std::function<void()>> waiting_;
   std::size_t copy_count_ = 0;
 };

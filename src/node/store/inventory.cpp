@@ -337,6 +337,13 @@ std::uint64_t Inventory::collect_garbage(TimePoint now) {
   return freed;
 }
 
+bool Inventory::is_committing(const Digest& digest) const {
+  for (const auto& [key, copy] : catalog_.copies_of(digest)) {
+    if (key.origin && copy.users > 0 && copy.held.all()) return true;
+  }
+  return being_written_.contains(digest);
+}
+
 std::optional<std::uint64_t> Inventory::size_here(const Digest& digest) const {
   if (const auto* own = catalog_.find_blob(digest)) return own->size;
   if (const auto slice = slices_.find(digest)) return slice->size;

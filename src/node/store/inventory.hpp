@@ -96,6 +96,8 @@ class Inventory {
   bool begin_writing(const Digest& digest) { return being_written_.insert(digest).second; }
   void end_writing(const Digest& digest) { being_written_.erase(digest); }
   [[nodiscard]] const std::unordered_set<Digest>& being_written() const { return being_written_; }
+  /// True if all of the blob's bytes are here, and wait for the disk.
+  [[nodiscard]] bool is_committing(const Digest& digest) const;
 
   /// A pinned blob is never evicted. Also applies to a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);

@@ -1,0 +1,32 @@
+"""A slow disk without timing: chosen fsync() calls of a daemon wait until the case lets them go on."""
+
+import contextlib
+import os
+import pathlib
+
+from .cases import Skip
+from .cluster import program
+from .process import wait_for
+
+
+class SyncGate:
+    """Start the node with `environment`."""
+
+    def __init__(self, node):
+        if os.environ.get("WAGGLE_SANITIZED"):
+            raise Skip("no library can be preloaded before the sanitizer's runtime")
+        self._file = pathlib.Path(node.home, "sync-gate")
+        self.environment = {"LD_PRELOAD": program("tests/slow_sync/sync_gate.so"), "SYNC_GATE": str(self._file)}
+
+    @contextlib.contextmanager
+    def closed(self, *parts):
+        """Holds the syncs of the paths that contain one of `parts`."""
+        self._file.with_suffix(".reached").unlink(missing_ok=True)
+        self._file.write_text("\n".join(parts))
+        try:
+            yield
+        finally:
+            self._file.unlink()
+
+    def wait_reached(self):
+        wait_for(self._file.with_suffix(".reached").exists, 30, "a sync waits")
