@@ -10,6 +10,9 @@
 #include <set>
 #include <system_error>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 namespace waggle::mirror {
 namespace {
 
@@ -26,6 +29,17 @@ std::string mount_view_of(const std::filesystem::path& process) {
   if (error) return {};
   const std::string root = std::filesystem::read_symlink(process / "root", error).string();
   return error ? std::string() : space + root;
+}
+
+/// True for a process of this user with other mounts, which the user may not inspect. Another group
+/// id is enough for that.
+bool is_closed_job(int process, const std::filesystem::path& path) {
+  struct stat status {};
+  if (::geteuid() == 0 || ::stat(path.c_str(), &status) != 0 || status.st_uid != ::geteuid() ||
+      !mount_view_of(path).empty())
+    return false;
+  const std::string table = mount_table_of(process);
+  return !table.empty() && table != mount_table_of(::getpid());
 }
 
 /// @param visit  gets each process that /proc shows, and its directory there; false ends the walk
@@ -70,8 +84,8 @@ std::optional<int> find_link_user(const std::string& directory, const std::strin
   std::optional<int> user;
   visit_processes([&](int process, const std::filesystem::path& path) {
     std::error_code error;
-    if (std::filesystem::read_symlink(path.string() + "/root" + directory, error) == tree && !error)
-      user = process;
+    const auto target = std::filesystem::read_symlink(path.string() + "/root" + directory, error);
+    if (error ? is_closed_job(process, path) : target == tree) user = process;
     return !user;
   });
   return user;

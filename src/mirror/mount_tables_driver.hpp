@@ -16,7 +16,7 @@ using MountUsers = std::map<std::string, std::optional<int>>;
 [[nodiscard]] MountUsers find_mount_users(MountUsers likely);
 
 /// A process for which `directory` is a link to `tree`, among those that the caller may inspect.
-/// Costs O(processes).
+/// An ordinary user's own job that cannot be inspected counts too. Costs O(processes).
 [[nodiscard]] std::optional<int> find_link_user(const std::string& directory,
                                                 const std::string& tree);
 

@@ -60,12 +60,14 @@ MountJson mount_shown_at(const MountJson& listing, const MountPoint& point) {
 }
 
 /// The records with this path, except the links that processes still have there, as another job
-/// does in its private /tmp.
-std::vector<MountJson> mounts_left_at(const MountJson& listing, const std::string& directory) {
+/// does in its private /tmp. @param site  of the caller's own directory; may be empty
+std::vector<MountJson> mounts_left_at(const MountJson& listing, const std::string& directory,
+                                      const std::string& site) {
   std::vector<MountJson> mounts;
   for (const MountJson& mount : listing.at("mounts")) {
+    const bool is_own = !site.empty() && mount.value("site", "") == site;
     if (mount.value("directory", "") == directory &&
-        !mirror::find_link_user(directory, mount.value("path", "")))
+        (is_own || !mirror::find_link_user(directory, mount.value("path", ""))))
       mounts.push_back(mount);
   }
   return mounts;
@@ -227,8 +229,9 @@ int unmount_here(const Options& options, const std::string& directory) {
     if (const auto removed = point->detach(); !removed) return mount_failed(removed.error());
   }
   const MountJson shown = point ? mount_shown_at(*listing, *point) : MountJson();
-  const auto mounts =
-      shown.is_null() ? mounts_left_at(*listing, directory) : std::vector<MountJson>(1, shown);
+  const auto mounts = shown.is_null()
+                          ? mounts_left_at(*listing, directory, point ? point->site() : "")
+                          : std::vector<MountJson>(1, shown);
   if (mounts.empty() && point && !point->missing_volume().empty())
     return mount_failed(mirror::foreign_link_error(directory));
   if (mounts.empty() && !is_stale)

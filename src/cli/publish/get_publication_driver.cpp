@@ -6,6 +6,7 @@
 #include "cli/publish/local_tree_driver.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "mirror/publications/publication_name.hpp"
@@ -53,6 +54,11 @@ ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const st
       "waggled was restarted, or the publication was removed; run the command again"};
   const auto volume = borrow();
   if (!volume) return ended;
+  // That field is as old as the check.
+  if (!volume->contains("site"))
+    print_error(
+        "warning: this waggled is older than 0.5.0, and does not verify the cached files; upgrade "
+        "and restart it");
   const std::string path = volume->value("path", "");
   const auto tree = LocalTree::scan(path, {LinkRules::Mode::keep});
   if (!tree)

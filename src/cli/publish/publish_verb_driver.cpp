@@ -77,16 +77,19 @@ nlohmann::ordered_json report_tree(const LocalTree& tree, const std::string& pat
     warnings += (warnings.empty() ? "" : "; ") + text;
   };
   for (const auto& [action, cause] :
-       {std::pair(Action::warn_private, "not every user may read the target"),
-        std::pair(Action::warn_other, "the target is no readable file")}) {
+       {std::pair(Action::warn_private,
+                  "not every user may read the target; --links follow publishes it all the same"),
+        std::pair(
+            Action::warn_other,
+            "the target is no readable file; --links follow also follows links to directories")}) {
     if (const auto kept = tree.links(action); !kept.empty())
-      warn(
-          fmt::format("kept {}, which will lead nowhere in a mount: {}; choose with --links follow "
-                      "or --links keep",
-                      outward_links_text(kept), cause));
+      warn(fmt::format("kept {}, which will lead nowhere in a mount: {}", outward_links_text(kept),
+                       cause));
   }
   if (tree.outline().file_count() == 0)
-    warn(mirror::quote_name(path) + " has no files, so the newest version will be empty");
+    warn(mirror::quote_name(path) +
+         " has no files, so the newest version will be empty; if its files are behind links, use "
+         "--links follow");
   nlohmann::ordered_json report = {{"followed_links", followed.size()}};
   if (!warnings.empty()) report["warning"] = warnings;
   return report;

@@ -41,6 +41,8 @@ asio::awaitable<Result<HubAnswer>> fetch_git_file(HubEndpoint* endpoint, std::st
   co_return answer_with_body(std::move(bytes), "");
 }
 
+constexpr Duration doubt_time = std::chrono::minutes(10);
+
 /// In place of a scope: what any caller has seen last. It is never served.
 constexpr const char* any_scope = "any";
 
@@ -102,6 +104,11 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
                                                        Duration patience) {
   HubQuestion question = question_about(file, caller);
   question.fetch = [this, file, caller] { return fetch_description(file, caller); };
+  if (const auto known = kept(question.name)) {
+    const bool is_suspect = known->digest ? store_.is_tainted(lfs_file(file, caller, *known))
+                                          : !known->git_sha1.empty() && known->lacks_hub_hash();
+    if (is_suspect) doubt(file);
+  }
   auto answer = co_await ask(file, caller, question, patience);
   if (!answer || answer->record.status != 200 || answer->record.digest) co_return answer;
   HubRecord& record = answer->record;
@@ -179,6 +186,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
                                                        HubRecord described, Duration patience) {
   auto answer = co_await small_file(file, caller, described, patience);
   if (answer || answer.error() != MirrorError::rejected) co_return answer;
+  doubt(file);
   const auto listed = co_await listed_hashes_.find(file, caller, described);
   if (!listed || listed->size != described.size || listed->entity_tag() == described.entity_tag())
     co_return answer;
@@ -366,7 +374,8 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     co_return *pinned;
   }
   const auto exact = question.is_forced ? std::nullopt : kept(question.name);
-  if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients) {
+  if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients &&
+      !is_doubted(route)) {
     shared_.keep(question.name, exact->to_name(), Reach::node);
     co_return HubAnswer{*exact, nullptr, content::Source::local};
   }
@@ -418,6 +427,18 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask_hub(HubRoute route, HubCaller 
     }
   }
   co_return answer;
+}
+
+void HubClient::doubt(const HubRoute& route) {
+  const TimePoint now = steady_now();
+  std::erase_if(doubted_until_, [now](const auto& entry) { return entry.second <= now; });
+  doubted_until_[route.typed_repository()] = now + doubt_time;
+}
+
+bool HubClient::is_doubted(const HubRoute& route) const {
+  const auto until = doubted_until_.find(route.typed_repository());
+  return until != doubted_until_.end() && steady_now() < until->second &&
+         !lookups_.is_hub_failing();
 }
 
 void HubClient::warn_stale(const HubRoute& route, const std::string& cause) {

@@ -14,6 +14,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <string>
 
 namespace waggle::mirror {
@@ -140,6 +141,10 @@ class HubClient {
   /// git_file() for exactly the hash of `described`, which may be a sha256.
   boost::asio::awaitable<Result<HubAnswer>> small_file(HubRoute file, HubCaller caller,
                                                        HubRecord described, Duration patience);
+  /// A file has contradicted its description. Release 0.4.0 has kept false ones of files without a
+  /// sha256, so for a while the repository's answers about commits come from the Hub again.
+  void doubt(const HubRoute& route);
+  [[nodiscard]] bool is_doubted(const HubRoute& route) const;
 
   HubEndpoint& endpoint_;
   content::SharedLookups& shared_;
@@ -150,7 +155,8 @@ class HubClient {
   ListedHashes listed_hashes_;
   /// An ETag has looked like a sha1 and was none, so listings count for more than ETags.
   bool has_opaque_tags_ = false;
-  RecentChecks<bool> newer_commits_;  ///< of has_newer_commit()
+  std::map<std::string, TimePoint> doubted_until_;  ///< by typed repository
+  RecentChecks<bool> newer_commits_;                ///< of has_newer_commit()
   std::optional<TimePoint> warned_at_;
 };
 

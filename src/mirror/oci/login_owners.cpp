@@ -50,9 +50,11 @@ LoginUse LoginOwners::use_at(const ClientLogin& login, const std::string& regist
   if (const auto owner = kept_.last(name_of(login)))
     return owner->digest == sha256_of(as_bytes(asked)) ? LoginUse::send : LoginUse::withhold;
   // A name without its registry means Docker Hub, which refuses unknown names like private ones.
-  const bool may_be_mistyped = is_docker_hub(asked) && !has_docker_hub_token(login);
-  return is_guess || may_be_mistyped || !kept_.has_room_for_logins() ? LoginUse::withhold
-                                                                     : LoginUse::if_refused;
+  // It therefore gets only its own tokens, and those go nowhere else.
+  const bool is_misplaced = is_docker_hub(asked) != has_docker_hub_token(login);
+  if (is_guess || is_misplaced) return LoginUse::withhold;
+  if (login.purpose == ClientLogin::Purpose::script) return LoginUse::send;
+  return kept_.has_room_for_logins() ? LoginUse::if_refused : LoginUse::withhold;
 }
 
 std::string_view LoginOwners::why_withheld(const ClientLogin& login) const {
@@ -60,11 +62,13 @@ std::string_view LoginOwners::why_withheld(const ClientLogin& login) const {
     return "it belongs to another registry";
   if (!kept_.has_room_for_logins())
     return "this node has reached its limit of logins that name no registry";
-  return "it may not be for Docker Hub. Check the image's name, and if that is right";
+  if (has_docker_hub_token(login)) return "it is an access token of Docker Hub";
+  return "it is no access token of Docker Hub. If the image's name is right, use such a token, or "
+         "else";
 }
 
 void LoginOwners::note_accepted(const ClientLogin& login, const std::string& registry) {
-  WAGGLE_ASSERT(login.purpose != ClientLogin::Purpose::request && login.registry.empty());
+  WAGGLE_ASSERT(login.purpose == ClientLogin::Purpose::mirror && login.registry.empty());
   const std::string name = name_of(login);
   if (kept_.last(name)) return;
   kept_.keep(name, {sha256_of(as_bytes(canonical_registry(registry))), 0, ""},

@@ -16,6 +16,7 @@ struct ClientLogin {
   enum class Purpose : std::uint8_t {
     request,  ///< this request's registry
     mirror,   ///< the mirror's host
+    script,   ///< either of them: `curl -u` and `curl --netrc` look alike
   };
   std::string authorization{};  ///< as the registry gets it; empty: none
   std::string registry{};       ///< from a user name of the form REGISTRY/USER

@@ -528,6 +528,8 @@ class OciHandler::Answer final : private OciResponse {
     const unsigned status = is_list() ? 429 : client().rate_limit_status(is_download, left);
     note_failure(failure_kind(status), route().registry + " answered 429");
     if (status != 429) text = route().registry + " answered 429 Too Many Requests: " + text;
+    if (attempt_.authorization.empty() && !request_.login.authorization.empty())
+      text += request_.login_advice(route().registry, handler_.owners_);
     HeaderList headers;
     if (status == 429 && left > Duration())
       headers.emplace_back("Retry-After", retry_after_text(left));

@@ -80,8 +80,9 @@ PullClient::PullClient(ClientRequest request, const Route& route)
       fallback_(request_.is_later_range ? Fallback::none : fallback_of(request_.kind, route)) {
   // A script that pulls from the default registry gets its tokens from that registry. Docker Hub's
   // challenge is not passed on, because a client would answer it with its login for the mirror.
+  const bool has_own_token = request_.has_authorization && !request_.has_password;
   const bool hides_challenge =
-      request_.defaults_to_docker_hub && !request_.has_authorization && !mirror_challenge().empty();
+      request_.defaults_to_docker_hub && !has_own_token && !mirror_challenge().empty();
   const bool is_script = request_.kind == ClientKind::other && !request_.has_mirror_token &&
                          route.kind != Route::Kind::ping && !hides_challenge;
   logs_in_at_mirror_ =

@@ -44,6 +44,7 @@ struct ClientRequest {
   std::string mirror_url{};       ///< "scheme://host:port" as the client sees it; may be empty
   bool is_later_range = false;    ///< see may_send_parallel_ranges()
   bool defaults_to_docker_hub = false;  ///< by `mirror.default_registry`
+  bool has_password = false;            ///< its Authorization is Basic
 };
 
 class PullClient {

@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,18 +21,21 @@ PullRequest PullRequest::of(Route route, ClientRequest client, std::string_view 
   const std::string_view token = MirrorTokens::token_in(authorization);
   client.has_authorization = !authorization.empty();
   client.has_mirror_token = !token.empty();
+  const bool has_password = client.has_password = iequals(authorization.substr(0, 6), "basic ");
   PullRequest request{.route = {}, .client = PullClient(std::move(client), route), .login = {}};
   if (!route.ticket.empty()) {
     request.login.authorization = tokens.open(now, route.ticket, ticket_name(route));
   } else if (!request.client.logs_in_at_mirror()) {
     if (token.empty()) request.login.authorization = authorization;
+    if (has_password && route.naming == Route::Naming::none)
+      request.login = ClientLogin::parse(std::string(authorization), Purpose::script);
   } else if (!token.empty()) {
     request.login = ClientLogin::parse(tokens.open(now, token, route.name), Purpose::mirror);
   } else if (route.kind != Route::Kind::ping) {
+    const Purpose unasked = has_password ? Purpose::script : Purpose::request;
     // Apptainer sends a stored login and APPTAINER_DOCKER_PASSWORD alike, without a token.
-    request.login =
-        ClientLogin::parse(std::string(authorization),
-                           request.client.logs_in_at_ping() ? Purpose::mirror : Purpose::request);
+    request.login = ClientLogin::parse(
+        std::string(authorization), request.client.logs_in_at_ping() ? Purpose::mirror : unasked);
   }
   request.route = std::move(route);
   return request;

@@ -110,7 +110,11 @@ class S3Client:
 
     def request(self, method, path, query=None, headers=None, body=None):
         with self.open(method, path, query, headers, body) as response:
-            return Answer(response.status, {name.lower(): value for name, value in response.getheaders()}, response.read())
+            try:
+                content = response.read()
+            except ConnectionResetError as reset:  # how waggled cuts a body
+                raise http.client.IncompleteRead(b"") from reset
+            return Answer(response.status, {name.lower(): value for name, value in response.getheaders()}, content)
 
     def must(self, method, path, query=None, headers=None, body=None):
         """A request that has to succeed."""

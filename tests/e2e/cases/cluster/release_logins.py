@@ -3,7 +3,7 @@
 from harness.cases import case
 from harness.pulls.world import World
 
-from ..pulls.pull_bindings import bound_client, expect_still_bound, flood_names, node_with_hub
+from cases.pulls.pull_bindings import bound_client, expect_still_bound, flood_names, node_with_hub
 from .release_builds import builds, close, needs_release
 
 

@@ -109,7 +109,7 @@ def _(context):
         for node, headers in zip(nodes, ({}, {"Range": "bytes=1000-"}), strict=True):
             try:
                 status = http_get(file_url(node.huggingface, repo, path), headers).status
-            except http.client.IncompleteRead:
+            except ConnectionResetError:
                 continue
             expect(status >= 500, f"{path} with {headers} is complete, with status {status}")
         hub.corrupt(repo.files()[path], 5000, times=0)

@@ -162,7 +162,7 @@ def _(context):
     subprocess.run([*scratch.prefix, "mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", data], check=True, timeout=10)
     cluster.start()
     subprocess.run([*scratch.prefix, "dd", "if=/dev/zero", f"of={data}/filler", "bs=64k"], capture_output=True, timeout=10)
-    expect_equal(node.waggle("pause", "--for", "1h").returncode, 0, "pause")
+    expect_equal(node.waggle("pause", "--for", "1h").returncode, 1, "a pause that applies, but cannot be saved")
 
     found, hung = problems_of_all(context, [node, waiting])
     expect_diagnosis(found, "data_dir", "fail", ["the disk is full", data], ["free space", "node.data_dir"])

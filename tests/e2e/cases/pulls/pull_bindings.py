@@ -7,6 +7,7 @@ from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
 from harness.cluster import HUGGINGFACE_PORT
 from harness.mock_hub import MockHub, Response
+from harness.mock_registry import basic
 from harness.pulls.client import Way
 from harness.pulls.registries import PRIVATE, PUBLIC
 from harness.pulls.tools import Skopeo
@@ -87,3 +88,42 @@ def _(context):
     for login in (world.hub.login, account._replace(user="docker.io/ann")):
         client.log_in(world.hub, login)
         client.pull_through_node(world.hub, PRIVATE)
+
+
+@case("an access token of Docker Hub goes to no other registry, although public pulls do not bind it")
+def _(context):
+    world = World(context.scratch)
+    world.node()
+    client = Skopeo(world, Way.PREFIXED)
+    client.log_in(world.hub)
+    client.pull_through_node(world.hub, PUBLIC)
+    client.refusal(world.basic, PRIVATE)
+    world.expect_no_stray_credential()
+
+
+@case("a user whose login is withheld is told so when the anonymous quota is spent")
+def _(context):
+    world = World(context.scratch)
+    world.hub.spend_anonymous_quota()
+    world.node()
+    client = Skopeo(world, Way.PREFIXED)
+    client.log_in(world.corp)
+    message = client.refusal(world.hub, PUBLIC)
+    world.expect_no_stray_credential()
+    expect("docker.io/USER" in message, f"no advice in: {message}")
+
+
+@case("a script's password reaches neither Docker Hub by mistake nor a registry that is not its owner")
+def _(context):
+    world = World(context.scratch)
+    node = world.node("challenge")
+
+    def statuses(prefix):
+        return {http_get(f"{node.mirror}/v2/{prefix}{PRIVATE}/manifests/v1",
+                         {"User-Agent": agent, "Authorization": basic(*world.corp.login)}).status
+                for agent in ("curl/8.0", "python-requests/2.32")}
+
+    expect_equal([statuses(prefix) for prefix in ("", "docker.io/", "corp.test/")], [{401}, {401}, {200}], "the answers")
+    bound_client(world)
+    expect_equal([statuses(prefix) for prefix in ("basic.test/", "corp.test/")], [{401}, {200}], "the answers once it is bound")
+    world.expect_no_stray_credential()

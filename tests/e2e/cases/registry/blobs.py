@@ -197,7 +197,7 @@ def _(context):
             try:
                 ask(one, evil.url(path), 0, 4095)
                 http_get(blobs_url(one, evil.url(path)))
-            except http.client.HTTPException:
+            except (http.client.HTTPException, ConnectionResetError):
                 pass  # cut: its bytes have not the digest
 
     attacker = threading.Thread(target=attack)

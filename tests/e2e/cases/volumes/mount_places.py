@@ -5,8 +5,9 @@ import os
 import shutil
 import subprocess
 
+from cases.publications.publish_users import start_with_users
 from harness.cases import case, expect, expect_equal
-from harness.hub_clients import hashes_in, hashes_of
+from harness.hub_clients import hashes_in, hashes_of, model_files
 from harness.operations.commands import finish, restart, run, run_json, start
 from harness.operations.hanging_fuse import HangingFuse
 from harness.process import wait_for
@@ -84,6 +85,29 @@ def _(context):
     expect_equal([mount["volume"] for mount in run_json(node, "mount")["mounts"]], ids[2:], "the mounts after a job was killed")
     run(node, "umount", path, prefix=views[2].prefix)
     expect_equal(volumes(node), [], "what is left")
+
+
+@case("a user's repeated umount spares their job that runs with another group")
+def _(context):
+    hub, (node,), user, _ = start_with_users(context, 1)
+    repo = hub.add("org/model", model_files())
+    path, views = f"{user.home}/model", {group: View(context, f"job{group}", user.home) for group in (2000, 2001)}
+
+    def in_job(group, *words):
+        return ["nsenter", "--mount", "--target", str(views[group].process.pid),
+                "setpriv", f"--reuid={user.uid}", f"--regid={group}", "--clear-groups", *words]
+
+    def waggle(group, *words):
+        command = in_job(group, f"{context.scratch.dir('bin')}/waggle", "--api", f"{node.home}/user.sock", *words)
+        return subprocess.run(command, env={"PATH": os.defpath}, capture_output=True, timeout=60, check=False).returncode
+
+    job = context.scratch.start("running-job", in_job(2001, "sleep", "240"))
+    wait_for(lambda: os.stat(f"/proc/{job.pid}").st_uid == user.uid, 20, "the job runs")
+    for group, view in views.items():
+        os.chown(view.root + user.home, user.uid, group)
+        expect_equal(waggle(group, "mount", MODEL, path), 0, "mount")
+    expect_equal([waggle(2000, "umount", path) for _ in range(2)], [0, 1], "two umounts")
+    expect_equal(hashes_in(f"{views[2001].root}{path}/"), hashes_of(repo), "the running job's files")
 
 
 @case("in a shared home a node neither replaces nor removes another node's link, but does its own dead one")

@@ -189,11 +189,12 @@ TEST_SUITE("mirror/blobs_driver") {
     const auto stuck = node.add(pattern(1000), {.open_hangs = true});
     const auto denied =
         node.add(pattern(1001), {.open_hangs = true, .upstream_said = MirrorError::no_credential});
-    const auto half = node.add(pattern(2000), {.available = 500});
+    const auto half = node.add(pattern(2'000'000), {.available = 500});
     TestClient client(node.endpoint);
     CHECK(client.get(target_of(stuck), range("bytes=0-9")).status == 503);
     CHECK(client.get(target_of(denied), range("bytes=0-9")).status == 403);
-    const auto cut = client.get(target_of(half), range("bytes=0-999"));
+    CHECK(client.get(target_of(half), range("bytes=0-1048575")).status == 503);
+    const auto cut = client.get(target_of(half), range("bytes=0-1048576"));
     CHECK(cut.status == 206);
     CHECK_FALSE(cut.complete);
     CHECK(cut.body.size() == 500);
