@@ -1,7 +1,6 @@
 """A cluster is one client of the Hugging Face Hub: crowds, crashes, outages and rate limits."""
 
 import collections
-import http.client
 import os
 import shutil
 import signal
