@@ -154,7 +154,7 @@ def _(context):
     terminal.run("waggle", "bench", "objects", "--duration", "1h", "--objects", "1", "--size", "1", "--workers", "1")
     terminal.wait_for("measuring [")
     terminal.press("C-c")
-    expect("measuring" not in terminal.wait_for("GET", "exit="), f"the bar stays:\n{terminal.screen()}")
+    expect("measuring" not in terminal.wait_for("OPERATIONS", "exit="), f"the bar stays:\n{terminal.screen()}")
 
     node.process.signal(19)  # SIGSTOP
     context.scratch.defer(node.process.signal, 18)

@@ -43,9 +43,11 @@ class Terminal:
 
     def run(self, *words: str) -> None:
         """Starts a command on an empty screen; "exit=N" follows its output."""
+        self.wait_for_prompt()
         self.press("C-l")
         wait_for(lambda: self.screen().strip() == PROMPT, 20, "the screen is empty")
-        self.press(shlex.join(words) + "; echo exit=$?", "Enter")
+        # The screen also shows this line. The backslash keeps it from matching a wait for "exit=".
+        self.press(shlex.join(words) + r"; echo exit\=$?", "Enter")
 
     def resize(self, columns: int, rows: int) -> None:
         self._tmux("resize-window", "-x", str(columns), "-y", str(rows))
