@@ -80,8 +80,7 @@ def draw_group(row: Result, top: int, largest: dict[Panel, float]) -> Iterator[s
 
 def draw(rows: list[Result]) -> str:
     params = rows[0]["params"]
-    node_count = params.get("nodes", 7)  # a line has this field only if --nodes was given
-    title = f"{node_count} nodes pull the same new image of {params['mib']} MiB"
+    title = f"{params['nodes']} nodes pull the same new image of {params['mib']} MiB"
     method = f"Shorter is better. Each node has a link of {params['mbit']} Mb/s. Medians of {params['runs']} runs on one machine."
     largest = {panel: max(row[prefix + panel.field] for row in rows for _, _, prefix in SIDES) for panel in PANELS}
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{HEIGHT}" viewBox="0 0 {WIDTH} {HEIGHT}">',

@@ -1,10 +1,14 @@
-"""One node's client in a job: job_client.py KIND ENDPOINT DIRECTORY NAME...
+"""One node's client in a job: job_client.py KIND ENDPOINT DIRECTORY ARGUMENT...
 
-It loads its library, prints a line, waits for a line, downloads into DIRECTORY, and prints the seconds that this took."""
+It loads its library, prints a line, reads a delay and waits for it, downloads into DIRECTORY, and prints the
+seconds that the download took."""
 
 import concurrent.futures
+import ctypes
 import functools
 import importlib
+import importlib.util
+import mmap
 import os
 import random
 import subprocess
@@ -17,11 +21,17 @@ Download = Callable[[], object]
 RANGE_BYTES, RANGES_AT_ONCE = 5 << 20, 10
 
 
-def curl(endpoint: str, directory: str, paths: list[str]) -> Download:
-    """Three at once, as containerd pulls layers."""
-    words = [word for number, path in enumerate(paths) for word in ("-o", f"{directory}/{number}", endpoint + path)]
-    return functools.partial(subprocess.run, ["curl", "--no-progress-meter", "--fail", "--noproxy", "*", "--parallel",
-                                              "--parallel-immediate", "--parallel-max", "3", *words], check=True)
+def command(_endpoint: str, _directory: str, words: list[str]) -> Download:
+    def download() -> None:
+        done = subprocess.run(words, capture_output=True, text=True)
+        if done.returncode:
+            sys.exit(f"{words[0]} ended with {done.returncode}: {done.stderr}")
+
+    return download
+
+
+def curl(endpoint: str, directory: str, words: list[str]) -> Download:
+    return command(endpoint, directory, ["curl", "--no-progress-meter", "--parallel", "--parallel-immediate", *words])
 
 
 def hub(endpoint: str, directory: str, names: list[str]) -> Download:
@@ -57,11 +67,49 @@ def shuffled_ranges(endpoint: str, directory: str, names: list[str]) -> Download
     return download
 
 
+def crt(endpoint: str, directory: str, names: list[str]) -> Download:
+    """The S3 client of the AWS Common Runtime, with its default part size and throughput target."""
+    auth, http, s3 = (importlib.import_module(f"awscrt.{name}") for name in ("auth", "http", "s3"))
+    keys = auth.AwsCredentialsProvider.new_static(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"])
+    client = s3.S3Client(region="us-east-1", tls_mode=s3.S3RequestTlsMode.DISABLED,
+                         signing_config=s3.create_default_s3_signing_config(region="us-east-1", credential_provider=keys))
+    request = http.HttpRequest("GET", f"/{names[0]}", http.HttpHeaders([("Host", endpoint.removeprefix("http://"))]))
+
+    def download() -> None:
+        transfer = client.make_request(type=s3.S3RequestType.GET_OBJECT, request=request, recv_filepath=f"{directory}/0")
+        transfer.finished_future.result()
+
+    return download
+
+
+def runai(endpoint: str, directory: str, words: list[str]) -> Download:
+    """The Run:ai model streamer's native library, with its defaults. Takes an object's name and size."""
+    os.environ.update(AWS_ENDPOINT_URL=endpoint, RUNAI_STREAMER_S3_USE_VIRTUAL_ADDRESSING="0")
+    package: Any = importlib.util.find_spec("runai_model_streamer")
+    sys.modules[package.name] = importlib.util.module_from_spec(package)  # skips its __init__, which imports PyTorch
+    library = importlib.import_module("runai_model_streamer.libstreamer.libstreamer")
+    streamer, size = library.runai_start(), int(words[1])
+    with open(f"{directory}/0", "w+b") as file:
+        file.truncate(size)
+        memory = ctypes.c_char.from_buffer(mmap.mmap(file.fileno(), size))
+
+    def download() -> None:
+        library.runai_request(streamer, [f"s3://{words[0]}"], [1], [0], [size], [ctypes.addressof(memory)])
+        code = library.runai_response(streamer)[0]
+        library.runai_end(streamer)
+        if code:
+            sys.exit(f"the streamer failed: {library.runai_response_str(code)}")
+
+    return download
+
+
 def main() -> None:
-    kind, endpoint, directory, *names = sys.argv[1:]
-    download = {"curl": curl, "hub": hub, "boto3": boto3, "ranges": shuffled_ranges}[kind](endpoint, directory, names)
+    kind, endpoint, directory, *words = sys.argv[1:]
+    clients: dict[str, Callable[[str, str, list[str]], Download]] = {
+        "command": command, "curl": curl, "hub": hub, "boto3": boto3, "ranges": shuffled_ranges, "crt": crt, "runai": runai}
+    download = clients[kind](endpoint, directory, words)
     print("ready", flush=True)
-    input()
+    time.sleep(float(input()))
     began = time.monotonic()
     download()
     print(time.monotonic() - began, flush=True)

@@ -5,15 +5,12 @@ import shutil
 import socket
 import subprocess
 import time
-from collections.abc import Callable
 from typing import Any
 
-from rack import Rack
+from rack import PUBLISHED, Rack
+from readers import waggle
 
 from harness.operations.trees import change_values, describe_tree, write_tree
-
-Waggle = Callable[..., float]
-NAME = "waggle://bench"
 
 
 def received_bytes(node: Any) -> int:
@@ -26,15 +23,15 @@ def peak_memory_mib(node: Any) -> float:
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) / 1024
 
 
-def check_copy(rack: Rack, node: Any, source: str, waggle: Waggle) -> None:
+def check_copy(rack: Rack, node: Any, source: str) -> None:
     copy = rack.scratch.dir("copy")
-    waggle(node, "get", NAME, "-o", copy)
+    waggle(node, "get", PUBLISHED, "-o", copy)
     if describe_tree(copy) != describe_tree(source):
         raise RuntimeError(f"{node.name} has wrong bytes")
     shutil.rmtree(copy)
 
 
-def publish_versions(rack: Rack, nodes: list[Any], sizes: list[int], waggle: Waggle) -> dict[str, float]:
+def publish_versions(rack: Rack, nodes: list[Any], sizes: list[int]) -> dict[str, float]:
     """A first version, one with 2 % of its 16-bit values changed, and one that differs everywhere."""
     source, size = rack.scratch.dir("source"), sum(sizes)
 
@@ -44,9 +41,9 @@ def publish_versions(rack: Rack, nodes: list[Any], sizes: list[int], waggle: Wag
 
     def publish() -> tuple[float, float]:
         before = [received_bytes(node) for node in nodes[1:]]
-        seconds = waggle(nodes[0], "publish", source, NAME, "--all")
+        seconds = waggle(nodes[0], "publish", source, PUBLISHED, "--all")
         most = max(received_bytes(node) - earlier for node, earlier in zip(nodes[1:], before, strict=True))
-        check_copy(rack, nodes[-1], source, waggle)
+        check_copy(rack, nodes[-1], source)
         return seconds, most / size
 
     write_new()
@@ -77,11 +74,11 @@ def tar_seconds(rack: Rack, source: str) -> float:
     return seconds
 
 
-def publish_tree(rack: Rack, nodes: list[Any], source: str, waggle: Waggle) -> dict[str, float]:
+def publish_tree(rack: Rack, nodes: list[Any], source: str) -> dict[str, float]:
     """Until the second node has mounted it. A virtual environment is then run from there."""
     directory = f"{rack.scratch.path}/mounted"
     os.sync()
-    seconds = waggle(nodes[0], "publish", source, NAME, "--all") + waggle(nodes[1], "mount", NAME, directory)
+    seconds = waggle(nodes[0], "publish", source, PUBLISHED, "--all") + waggle(nodes[1], "mount", PUBLISHED, directory)
     if describe_tree(directory) != describe_tree(source):
         raise RuntimeError("the mount differs")
     if os.path.exists(f"{source}/pyvenv.cfg"):

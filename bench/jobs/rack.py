@@ -1,35 +1,35 @@
 """Nodes behind shaped links, and an origin that is a registry, a web server, a Hub and an S3 store."""
 
 import contextlib
-import json
 import os
 import shutil
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
-from peers.swarm.lab import ORIGIN_PORT, Blob, Lab, OriginServer
-from peers.swarm.meters import machine_ticks
+from fabric import Fabric
+from peers.swarm.lab import ORIGIN_PORT, Blob, OriginServer
+from rows import Row
 
-from harness.cluster import merged
+from harness.cluster import merged, program
 from harness.hub_content import Lfs
+from harness.lan import unix_get
 from harness.mock_hub import MockHub
 from harness.objects import STORE_KEYS, start_minio, write_private
 from harness.process import Scratch, stop_daemons, wait_for
 from harness.s3_client import S3Client
 
-BUCKET, MODEL = "weights", "org/model"
-HEADER_BYTES = 66  # Ethernet, IP and TCP with timestamps
+BUCKET, MODEL, PUBLISHED = "weights", "org/model", "waggle://bench"
 
 
 class Rack:
-    def __init__(self, scratch: Scratch, nodes: int, mbit: int, queue_ms: int, origin_mbit: int = 0) -> None:
+    def __init__(self, scratch: Scratch, row: Row, queue_ms: int, origin_mbit: int = 0, keep_in: str | None = None) -> None:
         """An `origin_mbit` of 0 leaves the origin's link unlimited. `rate` is the slower link's, in bytes per second."""
-        self.scratch, self.rate = scratch, min(mbit, origin_mbit or mbit) * 1e6 / 8
-        self._lab = Lab(scratch, nodes, mbit, origin_mbit or mbit, queue_ms)
+        self.scratch, self.rate = scratch, min(row.mbit, origin_mbit or row.mbit) * 1e6 / 8
+        self.fabric = Fabric(scratch, row, queue_ms, origin_mbit)
+        self._lab, self._settings, self._keep_in = self.fabric.lab, row.config, keep_in
         self._origin, self.hosts = self._lab.origin, self._lab.hosts
-        if not origin_mbit:
-            self._origin.unshape()
         with self._origin.inside():
             self._hub = MockHub(scratch, self._origin.address)
         self.web, self.hub = f"http://{self._origin.address}:{ORIGIN_PORT}", self._hub.endpoint
@@ -55,11 +55,12 @@ class Rack:
                 with open(file.path, "rb") as content:
                     client.put(BUCKET, f"model/{number}", content.read())
 
-    def _config(self) -> dict[str, Any]:
+    def _config(self, host: Any) -> dict[str, Any]:
         keys = self.scratch.dir("keys")
         credentials = write_private(f"{keys}/store", f"[default]\naws_access_key_id = {STORE_KEYS.access}\n"
                                                      f"aws_secret_access_key = {STORE_KEYS.secret}\n")
         return {
+            "node": {"zone": self.fabric.zone_of[host]},
             "upstream": {"registries": {"registry.test": {"endpoint": self.web}},
                          "allow_local": [url.removeprefix("http://") for url in (self.web, self._hub.cdn)]},
             "huggingface": {"bind": ["127.0.0.1:30002"], "endpoint": self.hub},
@@ -71,26 +72,29 @@ class Rack:
         }
 
     @contextlib.contextmanager
-    def daemons(self, config: dict[str, Any]) -> Iterator[list[Any]]:
+    def daemons(self) -> Iterator[list[Any]]:
         """A new cluster with empty caches."""
-        seeds, config = [host.address for host in self.hosts[:2]], merged(self._config(), config)
-        nodes = [self._lab.lan.node(host, seeds, config, [f"{host.address}:7947"]).start() for host in self.hosts]
+        seeds = [host.address for host in self.hosts[:2]]
+        configs = {host: merged(self._config(host), self._settings) for host in self.hosts}
+        nodes = [self._lab.lan.node(host, seeds, config, [f"{host.address}:7947"]).start() for host, config in configs.items()]
         wait_for(lambda: all(node.ready() and node.alive_members() == len(nodes) for node in nodes), 60, "the cluster forms", 0.2)
         time.sleep(1.5)  # members open their sessions one second after they have met
-        yield nodes
+        try:
+            yield nodes
+        finally:
+            if self._keep_in:
+                _keep_records(nodes, Path(self._keep_in))
         stop_daemons([node.process for node in nodes])
         for node in nodes:
             shutil.rmtree(os.path.join(node.home, "data"))
+            os.unlink(node.process.log)
 
-    def _origin_bytes(self) -> int:
-        sent = json.loads(self._origin.ip("-j", "-s", "link", "show", "eth0"))[0]["stats64"]["tx"]
-        return int(sent["bytes"] - HEADER_BYTES * sent["packets"])
 
-    @contextlib.contextmanager
-    def metered(self, size: int) -> Iterator[dict[str, float]]:
-        """Afterwards the result has the copies of `size` bytes that left the origin, retransmissions included."""
-        figures: dict[str, float] = {}
-        sent, ticks = self._origin_bytes(), machine_ticks()
-        yield figures
-        busy, idle, _ = (after - before for after, before in zip(machine_ticks(), ticks, strict=True))
-        figures.update(copies=(self._origin_bytes() - sent) / size, cpu_idle_percent=100 * idle / max(1, busy + idle))
+def _keep_records(nodes: list[Any], parent: Path) -> None:
+    """Saves the logs and metrics in a new directory, which is named by the next number and the build."""
+    directory = parent / f"{len(list(parent.glob('*'))) + 1}-{Path(program('waggled')).parent.name}"
+    directory.mkdir(parents=True, exist_ok=True)
+    for node in nodes:
+        shutil.copy(node.process.log, directory)
+        with contextlib.suppress(OSError):  # a daemon that has crashed leaves only its log
+            (directory / f"{node.name}.metrics").write_bytes(unix_get(node.socket, "/metrics").body)
