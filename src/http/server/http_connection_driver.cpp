@@ -5,11 +5,11 @@
 #include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/page_cache_driver.hpp"
+#include "base/io/reset_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
 #include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
-#include "http/server/reset_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
 
 #include <boost/asio/bind_cancellation_slot.hpp>

@@ -3,8 +3,8 @@
 #include "http/server/tls_terminator_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/reset_driver.hpp"
 #include "base/limits.hpp"
-#include "http/server/reset_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>

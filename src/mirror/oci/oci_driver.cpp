@@ -161,7 +161,7 @@ class OciHandler::Answer final : private OciResponse {
 
   /// The password is not checked here, because a login names no registry.
   asio::awaitable<void> send_token(const std::vector<std::string>& names) {
-    const bool has_password = iequals(sent_authorization().substr(0, 6), "basic ");
+    const bool has_password = is_basic(sent_authorization());
     const std::string token = handler_.tokens_.seal(
         wall_seconds(), has_password ? sent_authorization() : "", names, handler_.random_);
     return send_json(200, {{"Cache-Control", "no-store"}},

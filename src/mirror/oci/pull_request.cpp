@@ -15,13 +15,17 @@ bool PullAttempt::gives_way(boost::system::error_code error) const {
   return next == Next::registry || (next == Next::login && is_refusal);
 }
 
+bool is_basic(std::string_view authorization) {
+  return iequals(authorization.substr(0, 6), "basic ");
+}
+
 PullRequest PullRequest::of(Route route, ClientRequest client, std::string_view authorization,
                             const MirrorTokens& tokens, std::chrono::sys_seconds now) {
   using Purpose = ClientLogin::Purpose;
   const std::string_view token = MirrorTokens::token_in(authorization);
   client.has_authorization = !authorization.empty();
   client.has_mirror_token = !token.empty();
-  const bool has_password = client.has_password = iequals(authorization.substr(0, 6), "basic ");
+  const bool has_password = client.has_password = is_basic(authorization);
   PullRequest request{.route = {}, .client = PullClient(std::move(client), route), .login = {}};
   if (!route.ticket.empty()) {
     request.login.authorization = tokens.open(now, route.ticket, ticket_name(route));

@@ -46,6 +46,9 @@ struct PullRequest {
                                          const LoginOwners& owners) const;
 };
 
+/// True if the value of an Authorization header has the scheme Basic.
+[[nodiscard]] bool is_basic(std::string_view authorization);
+
 /// What a Route::ticket is valid for. @pre the route has a digest
 [[nodiscard]] std::string ticket_name(const Route& route);
 

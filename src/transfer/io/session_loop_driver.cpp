@@ -2,6 +2,7 @@
 #include "transfer/io/session_loop_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/reset_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
 #include "transfer/error.hpp"
 #include "transfer/io/receive_queue_driver.hpp"
@@ -258,11 +259,8 @@ void SessionHandle::observe_path() {
 }
 
 void SessionHandle::reset_on_close() {
-  const ::linger at_once{1, 0};
   for (const Connection& connection : connections_) {
-    if (const auto socket = connection.socket.lock())
-      static_cast<void>(
-          ::setsockopt(socket->get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once)));
+    if (const auto socket = connection.socket.lock()) set_reset_on_close(socket->get(), true);
   }
 }
 

@@ -4,7 +4,7 @@
 
 #include <sys/socket.h>
 
-namespace waggle::mirror {
+namespace waggle {
 
 /// While this is on, closing the socket drops its unsent bytes and sends a reset. That includes the
 /// close by the kernel when the process dies.
@@ -20,4 +20,4 @@ inline void reset_now(int socket) {
   static_cast<void>(::connect(socket, &none, sizeof(none)));
 }
 
-}  // namespace waggle::mirror
+}  // namespace waggle
