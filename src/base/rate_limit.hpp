@@ -29,19 +29,26 @@ class RateLimit {
     if (rate_ == 0) return now;
     earned_.spend(now, static_cast<double>(bytes));
     const double debt = std::max(0.0, -earned_.available(now));
-    return now + from_seconds(debt / static_cast<double>(rate_));
+    const TimePoint due = now + from_seconds(debt / static_cast<double>(rate_));
+    if (due > now) binds_until_ = due + std::chrono::seconds(1);
+    return due;
   }
+  /// True if a mover is waiting for its turn, or was within the last second.
+  [[nodiscard]] bool is_binding(TimePoint now) const { return rate_ > 0 && now < binds_until_; }
   /// Bytes worth moving at a time: 10 ms of the rate, so that nobody's turn takes long.
   [[nodiscard]] std::size_t step() const {
     if (rate_ == 0) return std::numeric_limits<std::size_t>::max();
     return std::clamp<std::size_t>(rate_ / 100, 4096, 65536);
   }
+  /// 0: no limit.
+  [[nodiscard]] std::uint64_t bytes_per_second() const { return rate_; }
 
  private:
   static constexpr double rest_seconds = 0.02;  ///< so much of an idle time is made up for
 
   std::uint64_t rate_ = 0;
   TokenBucket earned_{0, 0};
+  TimePoint binds_until_{};
 };
 
 }  // namespace waggle

@@ -37,6 +37,15 @@ class OriginWatch {
   bool has_canceled_ = false;
 };
 
+/// See Patience::limited. The download limit is the whole node's, so a download may have stalled
+/// while others use it up.
+bool may_extend_wait(const content::BlobReader& reader, Duration extension) {
+  constexpr Duration download_limit_wait_max = std::chrono::minutes(5);
+  if (const auto error = reader.upstream_error())
+    return error == MirrorError::rate_limited && extension < limits::upstream_pause_max;
+  return reader.is_at_download_limit() && extension < download_limit_wait_max;
+}
+
 /// Awaits `operation(deadline)` of the reader, and cancels it if the client leaves.
 template <typename T, typename Operation>
 content::Async<T> read_for_client(HttpExchange* exchange, content::BlobReader* reader,
@@ -54,8 +63,7 @@ content::Async<T> read_for_client(HttpExchange* exchange, content::BlobReader* r
     exchange->on_client_gone(nullptr);
     if (watch && watch->has_canceled()) co_return MirrorError::timeout;
     if (result || result.error() != MirrorError::timeout || patience.limited == nullptr ||
-        extension >= limits::upstream_pause_max ||
-        patience.limited->upstream_error() != MirrorError::rate_limited)
+        !may_extend_wait(*patience.limited, extension))
       co_return result;
   }
   co_return MirrorError::canceled;

@@ -44,6 +44,7 @@ struct Patience {
   std::optional<Duration> gap{};  ///< for each later byte
   /// While upstream limits this reader's requests, a wait is extended by `gap`, for
   /// limits::upstream_pause_max at most: a client that gave up would meet the same quota.
+  /// It is also extended at transfer.max_download, which a client that falls back would bypass.
   const content::BlobReader* limited = nullptr;
   /// From then on, the wait for the first byte ends with a timeout once the origin has failed, and
   /// the reader is canceled.

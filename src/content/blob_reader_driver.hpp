@@ -67,6 +67,9 @@ class BlobReader {
   /// What upstream said last of this content, when it did not deliver: the better answer once a
   /// deadline has passed. Success when it said nothing.
   [[nodiscard]] virtual boost::system::error_code upstream_error() const { return {}; }
+  /// True while transfer.max_download holds the node back. An operation that has timed out may then
+  /// be repeated.
+  [[nodiscard]] virtual bool is_at_download_limit() const { return false; }
 
   /// Spawns `work`. Once the reader is canceled or destroyed, `work` does not begin and `done` is
   /// not called, so both may refer to the reader and its owner.
@@ -146,6 +149,9 @@ class WrappingReader : public BlobReader {
   [[nodiscard]] std::string refused() const override { return inner_ ? inner_->refused() : ""; }
   [[nodiscard]] boost::system::error_code upstream_error() const override {
     return inner_ ? inner_->upstream_error() : boost::system::error_code();
+  }
+  [[nodiscard]] bool is_at_download_limit() const override {
+    return inner_ && inner_->is_at_download_limit();
   }
 
  protected:

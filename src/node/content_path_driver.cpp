@@ -82,6 +82,7 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
                        mirror::HttpHandler livez) {
   const Config& config = config_.config;
   open_upstream();
+  upstream_->limit_downloads(limits.download);
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
   fetches_ =
       std::make_unique<FetchDriver>(executor_, *payload_, metrics_, limits.download, input,

@@ -1,8 +1,6 @@
 // A tail points into its record, so its bytes are not copied.
 #include "content/segments/object_records_driver.hpp"
 
-#include "base/io/async_driver.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -46,8 +44,6 @@ boost::asio::awaitable<Result<Excerpt>> ObjectRecords::download(RangeStream* str
     const auto count = co_await stream->read(rest);
     if (!count) co_return count.error();
   }
-  const TimePoint due = download_limit_->spend(steady_now(), range.size());
-  if (due > steady_now()) co_await sleep_for(due - steady_now());
   co_return Excerpt{range.first, bytes, content::Source::upstream};
 }
 

@@ -3,7 +3,6 @@
 // index.
 #pragma once
 
-#include "base/rate_limit.hpp"
 #include "content/segments/object_source_driver.hpp"
 #include "content/segments/record_cache_driver.hpp"
 
@@ -27,8 +26,7 @@ class ObjectRecords {
   };
 
   /// @param cache  must outlive the object
-  ObjectRecords(content::RecordCache& cache, std::shared_ptr<RateLimit> download_limit)
-      : cache_(cache), download_limit_(std::move(download_limit)) {}
+  explicit ObjectRecords(content::RecordCache& cache) : cache_(cache) {}
 
   /// True if bytes of this source may be kept in records.
   [[nodiscard]] bool keeps_bytes(const ObjectSource& source) const {
@@ -42,7 +40,7 @@ class ObjectRecords {
   /// A record of this version that has these bytes.
   boost::asio::awaitable<Recalled> recall_bytes(SourcedVersion object, ByteRange range);
   /// Reads the stream to its end. `stream` must outlive the coroutine.
-  boost::asio::awaitable<Result<Excerpt>> download(RangeStream* stream);
+  static boost::asio::awaitable<Result<Excerpt>> download(RangeStream* stream);
   /// The excerpt is kept only if it is a tail.
   void keep(const ObjectSource& source, const KnownVersion& known, const Excerpt& excerpt,
             bool is_claimed);
@@ -57,7 +55,6 @@ class ObjectRecords {
 
  private:
   content::RecordCache& cache_;
-  std::shared_ptr<RateLimit> download_limit_;
 };
 
 }  // namespace waggle::mirror

@@ -334,12 +334,10 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::write(std::shared_ptr<Fl
   flight->writer = writers_of(*flight->object.source).create({});
   const auto block = std::make_shared<Bytes>();
   while (!flight->piece) {
-    block->resize(std::min<std::uint64_t>(
-        {segment_block_bytes, flight->size() - flight->filled, deps_.download_limit->step()}));
+    block->resize(std::min<std::uint64_t>(segment_block_bytes, flight->size() - flight->filled));
     const auto count = co_await flight->stream->read(*block);
     if (!count) co_return count.error();
     block->resize(*count);
-    const TimePoint due = deps_.download_limit->spend(steady_now(), *count);
     CallbackGate<void> written(executor_);
     flight->writer->async_write(block, written.callback());
     const auto result = co_await written.wait(no_deadline);
@@ -348,7 +346,6 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::write(std::shared_ptr<Fl
     flight->filled += *count;
     if (flight->is_filled()) flight->piece = flight->writer->written();
     flight->notify_watchers();
-    if (due > steady_now()) co_await sleep_for(due - steady_now());
   }
   deps_.store.note_supplier(flight->writer->written().digest, flight->object.source->supply);
   CallbackGate<content::Piece> committed(executor_);

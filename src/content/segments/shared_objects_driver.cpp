@@ -131,7 +131,7 @@ SharedObjects::SharedObjects(const asio::any_io_executor& executor,
       control_(deps.control),
       settings_(std::move(settings)),
       fetches_(executor, deps),
-      records_(deps.records, deps.download_limit),
+      records_(deps.records),
       versions_(
           executor, deps.lookups, deps.records.writes(),
           settings_.is_shared ? VersionProbe::Deps{&fetches_, &records_} : VersionProbe::Deps{}) {}

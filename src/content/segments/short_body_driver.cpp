@@ -40,7 +40,7 @@ boost::asio::awaitable<void> ShortBody::find_bytes() {
   report_.needs_network();
   stream_ = std::make_unique<RangeStream>(object_, *tail, std::nullopt);
   stream_->forbid_retries();
-  const auto fetched = co_await deps_.records.download(stream_.get());
+  const auto fetched = co_await ObjectRecords::download(stream_.get());
   stream_.reset();
   if (!fetched) co_return;
   object_.excerpt = *fetched;

@@ -171,7 +171,7 @@ boost::asio::awaitable<void> VersionProbe::take_body(Resolution* resolution) {
     co_return;
   }
   stream_ = std::make_unique<RangeStream>(object, range, std::nullopt, std::move(request_));
-  const auto excerpt = co_await deps_.records->download(stream_.get());
+  const auto excerpt = co_await ObjectRecords::download(stream_.get());
   stream_.reset();
   if (excerpt) resolution->excerpt = *excerpt;
 }

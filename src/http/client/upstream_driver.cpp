@@ -167,6 +167,10 @@ void UpstreamDriver::pause(const std::string& origin, std::uint64_t credential,
                                  remaining);
 }
 
+void UpstreamDriver::limit_downloads(std::shared_ptr<RateLimit> limit) {
+  services_->turns = std::make_shared<DownloadTurns>(std::move(limit));
+}
+
 void UpstreamDriver::reconfigure(UpstreamConfig config) {
   services_->rules =
       std::make_shared<UpstreamRules>(std::move(config), services_->pool->start_generation());

@@ -24,6 +24,10 @@
 #include <utility>
 #include <vector>
 
+namespace waggle {
+class RateLimit;
+}
+
 namespace waggle::mirror {
 
 /// upstream.registries of the configuration.
@@ -159,7 +163,8 @@ class UpstreamRequest {
   /// side ended early, timeout when it fell silent or trickles (RateFloor).
   virtual boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) = 0;
   /// As read_some(), for a body that comes fast: an I/O thread reads it, and returns only with
-  /// `bytes_min` bytes, a full buffer or the body's end, or after 20 ms with what has come.
+  /// `bytes_min` bytes, a full buffer or the body's end, or after 20 ms with what has come. A
+  /// download limit may shorten the batch.
   /// @pre bytes_min > 0
   virtual boost::asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
                                                                  std::size_t /*bytes_min*/) {
@@ -252,6 +257,10 @@ class UpstreamDriver {
   void pause(const std::string& origin, std::uint64_t credential, Duration remaining);
   /// The longest remaining pause of "scheme://host:port" under any credential; zero if none.
   [[nodiscard]] Duration pause_left(const std::string& origin) const;
+
+  /// Charges the bodies of later requests to `limit`, and delays their reads to keep its rate. The
+  /// delay counts toward no timeout of the request. Heads and logins never wait.
+  void limit_downloads(std::shared_ptr<RateLimit> limit);
 
   /// Replaces credentials, endpoints and rules; running requests finish under the old ones.
   void reconfigure(UpstreamConfig config);

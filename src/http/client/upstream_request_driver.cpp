@@ -9,6 +9,7 @@
 #include "http/client/upstream_body.hpp"
 #include "http/client/upstream_channel_driver.hpp"
 
+#include <algorithm>
 #include <ctime>
 
 namespace waggle::mirror {
@@ -75,6 +76,17 @@ bool is_header_value(std::string_view text) {
 
 std::string_view path_of(std::string_view target) { return target.substr(0, target.find('?')); }
 
+/// Only requests for manifests and lists name what they accept. A stored file may be JSON or XML
+/// too, but it has a time of modification.
+BodyKind body_kind_of(const UpstreamTarget& target, const ResponseHead& head) {
+  if (head.status >= 300 || !target.accept.empty()) return BodyKind::document;
+  if (head.status == 206 || !head.header("Last-Modified").empty()) return BodyKind::payload;
+  const std::string type = head.header("Content-Type");
+  const bool is_structured =
+      type.find("json") != std::string::npos || type.find("xml") != std::string::npos;
+  return is_structured ? BodyKind::document : BodyKind::payload;
+}
+
 /// Its coroutines keep it alive when the caller drops the handle.
 class RunningRequest {
  public:
@@ -124,15 +136,24 @@ class RunningRequest {
                                                         MutableByteView buffer,
                                                         std::size_t batch_bytes) {
     const TimePoint asked = steady_now();
-    auto read = co_await self->channel_.read_some(buffer, batch_bytes);
+    DownloadTurns& turns = *self->services_.turns;
+    buffer = buffer.first(std::min(buffer.size(), turns.turn_bytes(asked, self->body_kind_)));
+    auto read = co_await self->channel_.read_some(buffer, std::min(batch_bytes, buffer.size()));
+    const TimePoint now = steady_now();
     self->channel_.allow_silence(self->target_.silence_max);
     const bool is_first = !std::exchange(self->has_read_, true);
     const bool may_trickle = is_first || self->target_.silence_max > Duration::zero();
-    if (read && *read > 0 && !may_trickle && self->rate_.too_slow(steady_now() - asked, *read)) {
+    if (read && *read > 0 && !may_trickle && self->rate_.too_slow(now - asked, *read)) {
       self->channel_.cancel();
       read = MirrorError::timeout;
     }
     if (!read && read.error() != MirrorError::canceled) self->drop_redirect();
+    if (!read || *read == 0) co_return read;
+    if (const TimePoint due = turns.spend(now, self->body_kind_, *read); due > now) {
+      self->delay_.expires_after(due - now);
+      const auto [error] = co_await self->delay_.async_wait(no_throw);
+      if (error) co_return MirrorError::canceled;
+    }
     co_return read;
   }
 
@@ -373,6 +394,7 @@ class RunningRequest {
 
   UpstreamHead finish(const ResponseHead& response) {
     UpstreamHead head = to_upstream_head(response);
+    body_kind_ = body_kind_of(target_, response);
     const bool is_refusal = head.status == 401 || head.status == 403;
     if (logins_ && !is_refusal && head.status < 500) note_accepted(head.status == 404);
     head.link = route_.endpoint.spec_link(std::move(head.link));
@@ -496,6 +518,7 @@ class RunningRequest {
   Backoff quick_retries_{quick_retry_policy};
   Duration refill_waited_{};
   RateFloor rate_;
+  BodyKind body_kind_ = BodyKind::payload;
   std::string blocked_at_;
 };
 

@@ -94,7 +94,7 @@ struct FetchDriver::Run {
 };
 
 FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
-                         ops::Metrics& metrics, std::shared_ptr<RateLimit> download,
+                         ops::Metrics& metrics, std::shared_ptr<const RateLimit> download,
                          CoreInput input, const transfer::MemoryScale& memory)
     : strand_(std::move(strand)),
       payload_(payload),
@@ -138,6 +138,8 @@ FetchFailure FetchDriver::failure(SwarmId swarm) const {
   const auto found = ways_.find(swarm);
   return found == ways_.end() ? FetchFailure{} : found->second.failure;
 }
+
+bool FetchDriver::is_at_download_limit() const { return download_->is_binding(steady_now()); }
 
 // Before a download has begun, the client can still fall back, and that is quicker than retrying a
 // host that cannot be connected or that keeps throttling without saying for how long.
@@ -455,8 +457,8 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
                                                        MutableByteView room) {
   const std::size_t batch = batching_.batch_bytes(steady_now());
   const std::size_t bytes_max = batch > 0 ? ReadBatching::batch_bytes_max : read_bytes;
-  room = room.first(std::min(
-      {room.size(), bytes_max, download_->step(), std::exchange(fetch->next_read_max, SIZE_MAX)}));
+  room =
+      room.first(std::min({room.size(), bytes_max, std::exchange(fetch->next_read_max, SIZE_MAX)}));
   // A small rest of the chunk would be a batch of its own.
   std::size_t bytes_min = room.size() <= 2 * batch ? room.size() : batch;
   // Clients and peers wait for the first bytes, and the core times the origin by them.
@@ -468,7 +470,6 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
   if (*count == 0) co_return mirror::MirrorError::short_body;
   batching_.add(steady_now(), *count);
   fetch->is_behind = *count >= read_bytes / 2;
-  co_await wait_until(fetch, download_->spend(steady_now(), *count));
   co_return count;
 }
 

@@ -57,7 +57,7 @@ using FreshBytes = std::function<void(SwarmId, std::uint64_t offset, ByteView by
 class FetchDriver {
  public:
   FetchDriver(boost::asio::any_io_executor strand, PayloadDriver& payload, ops::Metrics& metrics,
-              std::shared_ptr<RateLimit> download, CoreInput input,
+              std::shared_ptr<const RateLimit> download, CoreInput input,
               const transfer::MemoryScale& memory);
 
   /// Told after each read, and inside it: the bytes are there for the call only.
@@ -70,6 +70,7 @@ class FetchDriver {
   /// @return true when it is new and the ways before it had failed: the core may try again
   bool add_target(SwarmId swarm, FetchTarget target);
   [[nodiscard]] FetchFailure failure(SwarmId swarm) const;
+  [[nodiscard]] bool is_at_download_limit() const;
   [[nodiscard]] content::OriginControl& segments() { return segments_; }
   void start(const transfer::StartFetch& command);
   void cancel(const transfer::CancelFetch& command);
@@ -143,7 +144,7 @@ class FetchDriver {
   boost::asio::any_io_executor strand_;
   PayloadDriver& payload_;
   ops::Metrics& metrics_;
-  std::shared_ptr<RateLimit> download_;
+  std::shared_ptr<const RateLimit> download_;  ///< the upstream client charges it
   CoreInput input_;
   SegmentControl segments_{strand_, input_};
   FreshBytes fresh_;

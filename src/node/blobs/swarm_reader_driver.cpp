@@ -139,6 +139,10 @@ boost::system::error_code SwarmReader::upstream_error() const {
   return failure_ ? failure_->upstream_error : deps_.fetches.failure(swarm_).error;
 }
 
+bool SwarmReader::is_at_download_limit() const {
+  return !failure_ && deps_.fetches.is_at_download_limit();
+}
+
 void SwarmReader::advance() {
   hold_partial();  // the swarm may end before the operation resumes
   wake();

@@ -43,6 +43,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
                                          content::Deadline deadline) override;
   [[nodiscard]] std::string refused() const override;
   [[nodiscard]] boost::system::error_code upstream_error() const override;
+  [[nodiscard]] bool is_at_download_limit() const override;
   void set_prefetch(bool is_prefetch) override;
   /// Keeps the descriptor of the last part open.
   [[nodiscard]] const cache::PartialHandle& file() const { return located_; }

@@ -38,7 +38,10 @@ TEST_SUITE("base/rate_limit") {
     CHECK(limit.step() == 4096);
     CHECK(limit.spend(start, 102'000) == start + 1s);
     CHECK(limit.spend(start, 100'000) == start + 2s);
+    CHECK(limit.is_binding(start + 2s));
+    CHECK_FALSE(limit.is_binding(start + 3s));
     limit.set(0);
+    CHECK_FALSE(limit.is_binding(start));
     CHECK(limit.spend(start, 1'000'000'000) == start);
     limit.set(100'000);
     CHECK(limit.spend(start, 102'000) == start + 1s);  // the debt of before is forgotten

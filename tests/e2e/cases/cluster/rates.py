@@ -7,6 +7,8 @@ from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
 from harness.image import MIB
 from harness.lan import MIRROR, Lan
+from harness.mock_pulls import ask, mock_with_image
+from harness.objects import start_nodes
 from harness.process import wait_for
 
 RATE, SIZE = 6 * MIB, 12 * MIB
@@ -20,6 +22,17 @@ def pull(host, digest):
         answer = http_get(f"{MIRROR}/v2/team/app/blobs/{digest}", timeout=60)
     expect_equal((answer.status, len(answer.body)), (200, SIZE), "the pull")
     return time.monotonic() - began
+
+
+@case("containerd is not sent to the registry while its layer waits for max_download")
+def _(context):
+    registry, image = mock_with_image(context, 250_000)
+    node = start_nodes(context, 1, config={
+        "transfer": {"max_download": "64KiB"}, "mirror": {"first_byte": "2s"},
+        "upstream": {"registries": {"registry.test": {"endpoint": registry.endpoint}}}}).nodes[0]
+    layer = max(image.blobs, key=lambda blob: blob.size)
+    answer = ask(node, image, f"blobs/{layer.digest}", headers={"User-Agent": "containerd/v2.0.0"})
+    expect_equal((answer.status, len(answer.body)), (200, layer.size), "the layer")
 
 
 @case("a node keeps to max_download, after a reload another to max_upload; its packets carry the DSCP")

@@ -1,5 +1,6 @@
 // What the upstream client does for large blobs: batches with and without I/O threads, resumed TLS
 // sessions and remembered redirects.
+#include "base/rate_limit.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
 #include "unit/http/client/upstream_client.hpp"
@@ -148,6 +149,24 @@ struct RedirectingSite {
 }  // namespace
 
 TEST_SUITE("mirror/upstream_bulk") {
+  TEST_CASE("a spent download limit holds back a body until it is canceled, but not its head") {
+    for (const BulkMode mode : bulk_modes) {
+      BulkSite site(mode,
+                    [](const std::string&) -> Reply { return {http_text("200 OK", "", "body")}; });
+      const auto limit = std::make_shared<RateLimit>(1);
+      site.client.driver.limit_downloads(limit);
+      const TimePoint due = limit->spend(steady_now(), 3600);
+      const auto request = site.open("/blob");
+      std::optional<Result<std::size_t>> read;
+      asio::co_spawn(site.client.context, request->read_some(site.buffer),
+                     [&](const std::exception_ptr&, Result<std::size_t> count) { read = count; });
+      while (!read && limit->spend(steady_now(), 0) < due + 500ms) site.client.context.run_one();
+      request->cancel();
+      while (!read) site.client.context.run_one();
+      CHECK(read->error() == MirrorError::canceled);
+    }
+  }
+
   TEST_CASE("batches deliver bodies of every framing, and the connection is idle with the last") {
     const std::string body = pattern(0x100000);
     for (const BulkMode mode : bulk_modes) {
