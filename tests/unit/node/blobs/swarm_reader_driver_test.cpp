@@ -36,8 +36,8 @@ struct ReaderFixture {
   }
 
   void open(content::Deadline deadline = content::no_deadline) {
-    reader.emplace(SwarmReader::Deps{swarms, activity, payload, fetches, metrics, nullptr, input},
-                   swarm, content::BlobRef{}, std::nullopt);
+    reader.emplace(SwarmReader::Deps{swarms, activity, payload, fetches, metrics, input}, swarm,
+                   content::BlobRef{}, std::nullopt);
     spawn(context.get_executor(), node::test::store_result(reader->open(deadline), &opened));
     settle();
   }
@@ -59,7 +59,8 @@ struct ReaderFixture {
   ops::Metrics metrics;
   CoreInput input = [](const auto&) {};
   PayloadDriver payload{context.get_executor(), *store, 1};
-  FetchDriver fetches{context.get_executor(), payload, metrics, input, transfer::MemoryScale()};
+  FetchDriver fetches{context.get_executor(), payload, metrics, nullptr, input,
+                      transfer::MemoryScale()};
   ReadActivity activity{[] { return TimePoint{}; }};
   SwarmTable swarms{context.get_executor()};
   std::optional<Result<content::BlobInfo>> opened;
