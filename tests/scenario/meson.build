@@ -8,6 +8,7 @@ scenario_sources = files(
   'first_bytes_test.cpp',
   'group_test.cpp',
   'host_permits_test.cpp',
+  'jobs_test.cpp',
   'large_test.cpp',
   'liars_test.cpp',
   'membership_test.cpp',

@@ -15,6 +15,11 @@ SwarmLinks::SwarmLinks(EventQueue& events, const SwarmLinkConfig& config,
   for (std::size_t i = 0; i < ports.size(); ++i) ports_[i].rates = ports[i];
 }
 
+void SwarmLinks::add_leaf(const std::vector<Port>& ports, double rate) {
+  for (const Port port : ports) ports_[port].leaf = leaves_.size();
+  leaves_.push_back({.rate = rate});
+}
+
 PipeIndex SwarmLinks::open(Port from, Port to) {
   PipeIndex index = static_cast<PipeIndex>(pipes_.size());
   if (free_.empty()) {
@@ -88,6 +93,31 @@ std::uint64_t SwarmLinks::segment_bytes(Port port) const {
                     std::bit_floor(blocks) * limits::block_bytes);
 }
 
+TimePoint SwarmLinks::path_free(const Pipe& pipe) const {
+  const auto& from = ports_[pipe.from].leaf;
+  const auto& to = ports_[pipe.to].leaf;
+  TimePoint free = ports_[pipe.to].down_free;
+  if (from == to) return free;
+  if (from) free = std::max(free, leaves_[*from].up_free);
+  if (to) free = std::max(free, leaves_[*to].down_free);
+  return free;
+}
+
+// Each link is booked from now on, so that the wait at one leaves no idle time on the next.
+TimePoint SwarmLinks::cross_leaves(const Pipe& pipe, std::uint64_t bytes) {
+  const auto& from = ports_[pipe.from].leaf;
+  const auto& to = ports_[pipe.to].leaf;
+  TimePoint passed = events_.now();
+  if (from == to) return passed;
+  const auto book = [&](TimePoint& free, double rate) {
+    free = std::max(free, events_.now()) + from_seconds(static_cast<double>(bytes) / rate);
+    passed = std::max(passed, free);
+  };
+  if (from) book(leaves_[*from].up_free, leaves_[*from].rate);
+  if (to) book(leaves_[*to].down_free, leaves_[*to].rate);
+  return passed;
+}
+
 // As the session's driver writes: all control messages, then a batch of payload.
 void SwarmLinks::fill_socket(Pipe& pipe) {
   const auto take = [&](std::deque<Message>& queue) {
@@ -143,7 +173,7 @@ void SwarmLinks::serve(Port number) {
       port.ready.push_back(index);
       continue;
     }
-    const TimePoint free = ports_[pipe.to].down_free;
+    const TimePoint free = path_free(pipe);
     const TimePoint last_at = pipe.turned_away.value_or(events_.now()) + config_.turned_away_max;
     const TimePoint room_at =
         std::min(free - config_.queue, std::max(last_at, free - 4 * config_.queue));
@@ -201,9 +231,12 @@ void SwarmLinks::transmit(PipeIndex index) {
   port.up_free = events_.now() + took(bytes, port.rates.up);
   // Cut-through: the receiver's link works while the sender's does.
   const TimePoint begins = std::max(to.down_free, events_.now() + config_.delay);
-  to.down_free = std::max(begins + took(bytes, to.rates.down), port.up_free + config_.delay);
+  // A slower sender occupies it only for the time that the bytes need at the receiver's rate.
+  to.down_free = begins + took(bytes, to.rates.down);
+  const TimePoint arrives =
+      std::max(to.down_free, std::max(port.up_free, cross_leaves(pipe, bytes)) + config_.delay);
   if (!whole.empty()) {
-    events_.at(to.down_free, [this, index, life = pipe.life, whole = std::move(whole)] {
+    events_.at(arrives, [this, index, life = pipe.life, whole = std::move(whole)] {
       for (const auto& arrived : whole) {
         if (pipes_[index].life == life && arrived) arrived();
       }

@@ -58,6 +58,11 @@ class SwarmLinks {
 
   SwarmLinks(EventQueue& events, const SwarmLinkConfig& config, std::vector<PortRates> ports);
 
+  /// Puts the ports below a new leaf switch. Their pipes to and from all other ports share its
+  /// uplink, which has a queue in each direction. flood() ignores it.
+  /// @param rate  of the uplink in each direction [bytes/s]
+  void add_leaf(const std::vector<Port>& ports, double rate);
+
   /// One direction of a connection.
   [[nodiscard]] PipeIndex open(Port from, Port to);
   /// What it carries is lost; its index is used again once nothing refers to it.
@@ -97,8 +102,13 @@ class SwarmLinks {
     std::optional<TimePoint> turned_away;  ///< since then, by a full port
     bool lost = false;                     ///< waits for a retransmission
   };
+  struct Leaf {
+    double rate = 0;
+    TimePoint up_free{}, down_free{};
+  };
   struct PortState {
     PortRates rates;
+    std::optional<std::size_t> leaf;
     TimePoint up_free{}, down_free{};
     bool busy = false, stopped = false;
     std::uint64_t wake = 0;  ///< number of the wake-up that counts
@@ -106,6 +116,10 @@ class SwarmLinks {
     std::uint64_t sent = 0, received = 0;
   };
 
+  /// When the longest queue on the pipe's path will be empty.
+  [[nodiscard]] TimePoint path_free(const Pipe& pipe) const;
+  /// Queues the bytes at the leaf uplinks on the pipe's path. Returns when they have passed all.
+  TimePoint cross_leaves(const Pipe& pipe, std::uint64_t bytes);
   void fill_socket(Pipe& pipe);
   void make_ready(PipeIndex index);
   void serve(Port port);
@@ -116,6 +130,7 @@ class SwarmLinks {
   SwarmLinkConfig config_;
   Prng prng_;
   std::vector<PortState> ports_;
+  std::vector<Leaf> leaves_;
   std::vector<Pipe> pipes_;
   std::vector<PipeIndex> free_;
 };

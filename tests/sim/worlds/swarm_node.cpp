@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256_lanes.hpp"
+#include "base/read_runs.hpp"
 
 #include <algorithm>
 
@@ -24,6 +25,10 @@ constexpr auto block_bytes = static_cast<std::uint32_t>(limits::block_bytes);
 constexpr auto frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
 constexpr Variant wrong_bytes = 1;  ///< of all that are corrupt the same
 
+// As the Hub port and node::SwarmReader.
+constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
+constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
+
 /// What a RecallBlocks takes back together; never 0.
 std::uint64_t group_of(const SwarmTag& tag, ChunkIndex chunk) {
   return mix_seed(std::hash<SwarmTag>()(tag) + to_value(chunk)) | 1U;
@@ -38,6 +43,7 @@ transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeInd
   transfer::ExchangeConfig own;
   own.seed = mix_seed(config.seed * 1000 + index);
   own.relays = config.relays;
+  own.mesh_members = config.mesh_members;
   own.hash_lanes = config.has_sha_instructions || index % 2 == 0 ? 1 : sha256_lanes_max;
   own.tuning = transfer::Tuning::for_memory(transfer::MemoryScale(config.memory_bytes));
   own.reports_sent_blocks = true;
@@ -119,23 +125,41 @@ std::optional<std::uint64_t> SwarmNode::announced_size(const Digest& digest) con
   return world_.blobs_.at(digest).size;
 }
 
+std::uint64_t SwarmNode::zone(const NodeId& node) const {
+  return world_.config_.zones.empty() ? 0 : world_.zones_[world_.indexes_.at(node)];
+}
+
 // ---- inputs ----
 
-void SwarmNode::open(const Blob& blob) {
-  const auto swarm = exchange_.open(now(), {blob.digest, "http://registry.test:5000"});
+void SwarmNode::open(const Blob& blob, std::optional<BlobRange> range,
+                     std::function<void(const SwarmRead&)> on_over) {
+  SwarmRead& read = reads_.emplace_back();
+  read.blob = blob;
+  read.range = range.value_or(BlobRange{0, blob.size});
+  read.position = read.range.begin;
+  read.started = read.moved = now();
+  read.on_over = std::move(on_over);
+  if (proven_.contains(blob.digest)) return finish(read);
+
+  const bool is_lazy = range && (range->size() <= lazy_range_bytes_max ||
+                                 !ReadRuns::is_nearly_all(range->size(), blob.size));
+  const auto swarm = exchange_.open(now(), {blob.digest, "http://registry.test:5000"},
+                                    is_lazy ? std::optional(blob.size) : std::nullopt);
   WAGGLE_ASSERT(swarm);
   swarms_[*swarm] = blob;
-  SwarmRead read;
-  read.blob = blob;
   read.swarm = *swarm;
   read.reader = ReaderId{next_reader_++};
-  read.started = read.moved = now();
-  reads_.push_back(read);
-  exchange_.add_reader(now(), *swarm, read.reader, 0);
+  if (range) plan_range(read, is_lazy);
+  exchange_.set_read_ahead(*swarm, transfer::ReadAhead::frugal);
+  if (range && !is_lazy) exchange_.expect_ranges(*swarm);
+  exchange_.add_reader(now(), *swarm, read.reader, read.position, is_lazy,
+                       read.is_sparse ? read.range.end : 0);
   pump();
+  if (ready_.contains(*swarm)) reader_moves(*swarm);
 }
 
 void SwarmNode::take(const Blob& blob) {
+  if (proven_.insert(blob.digest).second) note_arrived(blob, {0, blob.size});
   exchange_.blob_available(now(), blob.digest, blob.size);
   pump();
 }
@@ -187,10 +211,23 @@ void SwarmNode::pump() {
   ++traffic_.inputs;
   core_free_ = std::max(core_free_, now()) + world_.config_.input_cost;
   while (auto output = exchange_.poll_output()) {
+    if (world_.observer_) world_.observer_(index_, addressee(*output), *output);
     std::visit([this](const auto& item) { run(item); }, *output);
   }
   pumping_ = false;
   set_timer();
+}
+
+std::optional<NodeIndex> SwarmNode::addressee(const transfer::ExchangeOutput& output) const {
+  if (const auto* claim = std::get_if<transfer::SendClaim>(&output))
+    return world_.indexes_.at(claim->to);
+  auto session = sessions_.end();
+  if (const auto* control = std::get_if<transfer::SendControl>(&output))
+    session = sessions_.find(control->session);
+  if (const auto* block = std::get_if<transfer::SendBlock>(&output))
+    session = sessions_.find(block->session);
+  if (session == sessions_.end()) return std::nullopt;
+  return session->second.peer;
 }
 
 // A wake-up that comes too early looks when the next one is due.
@@ -223,6 +260,7 @@ void SwarmNode::heard(const NodeId& sender, const Bytes& message) {
 
 void SwarmNode::heard(const NodeId& sender, const transfer::BlockFrame& frame,
                       std::uint32_t wrong_blocks) {
+  count_payload(world_.indexes_.at(sender), frame.length);
   if (exchange_.hears(now(), sender)) received(transfer::group_session, frame, wrong_blocks);
   pump();
 }
@@ -284,11 +322,27 @@ std::uint32_t SwarmNode::wrong_blocks_of(const transfer::SendBlock& send) const 
   return blocks;
 }
 
+void SwarmNode::count_payload(NodeIndex sender, std::uint32_t bytes) {
+  traffic_.from_peers += bytes;
+  if (world_.zones_[sender] != world_.zones_[index_]) traffic_.from_other_zones += bytes;
+}
+
+void SwarmNode::note_arrived(const Blob& blob, BlobRange range) {
+  std::vector<bool>& frames = arrived_[blob.digest];
+  frames.resize(blob.size / frame_bytes + 1);
+  for (std::uint64_t at = range.begin; at < range.end; at += frame_bytes)
+    frames.at(at / frame_bytes) = true;
+}
+
 void SwarmNode::received(SessionId session, const transfer::BlockFrame& frame,
                          std::uint32_t wrong_blocks) {
   traffic_.frame_bytes_max = std::max(traffic_.frame_bytes_max, frame.length);
   const auto place = exchange_.block_received(now(), session, frame);
-  if (!place || world_.corrupt_.empty()) return;
+  if (!place) return;
+  const Blob& blob = swarms_.at(place->swarm);
+  const std::uint64_t begin = blob.layout().chunk_offset(frame.chunk) + frame.offset;
+  note_arrived(blob, {begin, begin + frame.length});
+  if (world_.corrupt_.empty()) return;
   WrongFrames& wrong = wrong_[{place->swarm, frame.chunk, place->source}];
   for (std::uint32_t at = place->skip; at < frame.length; at += frame_bytes) {
     const std::uint32_t number = (frame.offset + at) / frame_bytes;
@@ -330,10 +384,11 @@ void SwarmNode::run(const transfer::SendBlock& send) {
        .is_control = false,
        .group = send.relayed ? SwarmLinks::relayed_group : group_of(send.tag, send.chunk),
        .arrived =
-           [&world = world_, to = session.peer, id = session.peer_session, frame,
+           [&world = world_, from = index_, to = session.peer, id = session.peer_session, frame,
             wrong = wrong_blocks_of(send)] {
              SwarmNode* peer = world.nodes_[to].get();
              if (peer == nullptr) return;
+             peer->count_payload(from, frame.length);
              peer->on_core([id, frame, wrong](SwarmNode& node) {
                if (node.sessions_.contains(id)) node.received(id, frame, wrong);
              });
@@ -436,6 +491,24 @@ void SwarmNode::run(const transfer::SwarmCommitted& committed) {
 
 // ---- readers ----
 
+void SwarmNode::plan_range(SwarmRead& read, bool is_lazy) {
+  const BlobLayout layout = read.blob.layout();
+  const std::uint64_t size = layout.size();
+  std::set<std::uint32_t>& requested = requested_[read.swarm];
+  const auto add = [&](BlobRange range) {
+    const std::uint32_t last = to_value(layout.chunk_at(range.end - 1));
+    for (auto i = to_value(layout.chunk_at(range.begin)); i <= last; ++i) requested.insert(i);
+  };
+  if (size > footer_one_in * footer_bytes) add({size - footer_bytes, size});
+  add(read.range);
+  const bool is_slice =
+      is_lazy && !ReadRuns::is_nearly_all(requested.size() * size / layout.chunk_count(), size);
+  const bool has_tail =
+      is_lazy ? read.range.end == size : read.range.end + limits::held_tail_bytes > size;
+  read.needs_proof = (has_tail && !is_slice) || requested.size() == layout.chunk_count();
+  read.is_sparse = is_lazy && !read.needs_proof;
+}
+
 void SwarmNode::run(const transfer::ChunkReady& ready) {
   auto& chunks = ready_[ready.swarm];
   chunks.resize(swarms_.at(ready.swarm).layout().chunk_count());
@@ -456,30 +529,57 @@ void SwarmNode::reader_moves(SwarmId swarm) {
     if (read.swarm != swarm || read.is_over()) continue;
     const BlobLayout layout = read.blob.layout();
     std::uint64_t position = read.position;
-    while (position < read.blob.size) {
+    while (position < read.range.end) {
       const ChunkIndex chunk = layout.chunk_at(position);
       if (!chunks->second[to_value(chunk)]) break;
-      position = layout.chunk_offset(chunk) + layout.chunk_size(chunk);
+      position = std::min(read.range.end, layout.chunk_offset(chunk) + layout.chunk_size(chunk));
     }
     if (position == read.position) continue;
     read.worst_gap = std::max(read.worst_gap, now() - read.moved);
     read.position = position;
     read.moved = now();
+    if (position == read.range.end && !read.needs_proof) {
+      finish(read);
+      continue;
+    }
+    // A range that waits for the proof stays at its withheld end, not at the chunk after it.
+    if (position == read.range.end && position < read.blob.size) --position;
     after(Duration{0}, [swarm, reader = read.reader, position](SwarmNode& node) {
       node.exchange_.move_reader(node.now(), swarm, reader, position);
     });
   }
 }
 
-void SwarmNode::run(const transfer::SwarmProven& proven) {
-  for (SwarmRead& read : reads_) {
-    if (read.swarm != proven.swarm || read.is_over()) continue;
-    read.worst_gap = std::max(read.worst_gap, now() - read.moved);
-    read.finished = now();
+void SwarmNode::finish(SwarmRead& read) {
+  read.worst_gap = std::max(read.worst_gap, now() - read.moved);
+  read.finished = now();
+  const std::vector<bool>& frames = arrived_[read.blob.digest];
+  std::uint64_t frame = read.range.begin / frame_bytes;
+  while (frame < frames.size() && frames[frame]) ++frame;
+  read.is_intact = frame * frame_bytes >= read.range.end;
+  report_over(read);
+  if (read.reader == ReaderId{}) return;  // served from the cache
+  after(1ms, [swarm = read.swarm, reader = read.reader](SwarmNode& node) {
+    node.exchange_.remove_reader(node.now(), swarm, reader);
+  });
+}
+
+// The read counts as unfinished until its client has had the chance to send the next request.
+void SwarmNode::report_over(const SwarmRead& read) {
+  if (!read.on_over) {
     --world_.unfinished_;
-    after(1ms, [swarm = read.swarm, reader = read.reader](SwarmNode& node) {
-      node.exchange_.remove_reader(node.now(), swarm, reader);
-    });
+    return;
+  }
+  world_.events_.after(Duration{0}, [&world = world_, read] {
+    read.on_over(read);
+    --world.unfinished_;
+  });
+}
+
+void SwarmNode::run(const transfer::SwarmProven& proven) {
+  proven_.insert(swarms_.at(proven.swarm).digest);
+  for (SwarmRead& read : reads_) {
+    if (read.swarm == proven.swarm && !read.is_over()) finish(read);
   }
 }
 
@@ -487,7 +587,7 @@ void SwarmNode::run(const transfer::SwarmFailed& failed) {
   for (SwarmRead& read : reads_) {
     if (read.swarm != failed.swarm || read.is_over()) continue;
     read.error = failed.error;
-    --world_.unfinished_;
+    report_over(read);
   }
 }
 

@@ -27,7 +27,8 @@ class SwarmNode final : public transfer::ClusterView {
   using Sessions = boost::container::flat_map<SessionId, Session>;
 
   // Inputs. Each ends in a pump.
-  void open(const Blob& blob);
+  void open(const Blob& blob, std::optional<BlobRange> range,
+            std::function<void(const SwarmRead&)> on_over);
   void take(const Blob& blob);  ///< it is complete here
   void heard(const NodeId& sender, const Bytes& message);
   void heard(const NodeId& sender, const transfer::BlockFrame& frame, std::uint32_t wrong_blocks);
@@ -48,6 +49,7 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] bool is_live(const NodeId& node) const override;
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
+  [[nodiscard]] std::uint64_t zone(const NodeId& node) const override;
   [[nodiscard]] bool index_ready() const override { return true; }
 
  private:
@@ -86,7 +88,15 @@ class SwarmNode final : public transfer::ClusterView {
   void read_on(FetchId id);
   void chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk);
   void relay_moved();
+  /// Decides whether a range is sparse and needs the proof, as node::SwarmReader::plan_range does
+  /// for a closed range on the Hub port.
+  void plan_range(SwarmRead& read, bool is_lazy);
   void reader_moves(SwarmId swarm);
+  void finish(SwarmRead& read);
+  void report_over(const SwarmRead& read);
+  void note_arrived(const Blob& blob, BlobRange range);
+  [[nodiscard]] std::optional<NodeIndex> addressee(const transfer::ExchangeOutput& output) const;
+  void count_payload(NodeIndex sender, std::uint32_t bytes);
   void first_bytes(SwarmId swarm);
   void close_fetch(Fetch& fetch);
   void send_to_group(std::uint32_t bytes, std::function<void(SwarmNode&)> arrived,
@@ -130,6 +140,9 @@ class SwarmNode final : public transfer::ClusterView {
   std::set<NodeIndex> dialling_;
   std::map<SwarmId, Blob> swarms_;
   std::map<SwarmId, std::vector<bool>> ready_;
+  std::map<SwarmId, std::set<std::uint32_t>> requested_;  ///< chunks that ranges have touched
+  std::map<Digest, std::vector<bool>> arrived_;  ///< by offset in the blob, in relay frames
+  std::set<Digest> proven_;
   std::map<BufferKey, WrongFrames> wrong_;  ///< buffers with wrong bytes
   std::map<FetchId, Fetch> fetches_;
   std::vector<SwarmRead> reads_;

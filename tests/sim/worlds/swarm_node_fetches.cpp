@@ -77,6 +77,7 @@ void SwarmNode::fill_pipe(FetchId id, Fetch& fetch) {
 }
 
 void SwarmNode::arrived(FetchId id, std::uint64_t bytes) {
+  traffic_.from_origin += bytes;
   const auto found = fetches_.find(id);
   if (found == fetches_.end()) return;
   found->second.unread += bytes;
@@ -105,6 +106,7 @@ void SwarmNode::read_on(FetchId id) {
     const std::uint64_t begin = layout.chunk_offset(chunk);
     const std::uint64_t end = begin + layout.chunk_size(chunk);
     const std::uint64_t bytes = std::min({fetch.unread, end - fetch.read_at, read_bytes});
+    note_arrived(fetch.blob, {fetch.read_at, fetch.read_at + bytes});
     fetch.unread -= bytes;
     fetch.read_at += bytes;
     fetch.received += bytes;

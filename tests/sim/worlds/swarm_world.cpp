@@ -27,7 +27,12 @@ SwarmWorld::SwarmWorld(const SwarmWorldConfig& config)
     : config_(config),
       links_(events_, config.link, all_ports(config)),
       prng_(mix_seed(config.seed ^ 0x737761726dU)),
-      nodes_(config.node_count) {
+      nodes_(config.node_count),
+      zones_(config.node_count) {
+  for (std::size_t i = 0; i < config.zones.size(); ++i) {
+    links_.add_leaf(config.zones[i].nodes, config.zones[i].uplink_rate);
+    for (const NodeIndex node : config.zones[i].nodes) zones_[node] = i + 1;
+  }
   SeededRandomSource random(mix_seed(config.seed ^ 0x6964U));
   for (NodeIndex i = 0; i < config.node_count; ++i) {
     identities_.push_back(Identity::generate(random));
@@ -63,11 +68,16 @@ void SwarmWorld::check_invariants() const {
 }
 
 void SwarmWorld::pull(NodeIndex index, const Blob& blob, std::optional<TimePoint> at) {
+  request(index, blob, std::nullopt, at.value_or(now()), nullptr);
+}
+
+void SwarmWorld::request(NodeIndex index, const Blob& blob, std::optional<BlobRange> range,
+                         TimePoint at, std::function<void(const SwarmRead&)> on_over) {
   blobs_[blob.digest] = blob;
   ++unfinished_;
-  events_.at(at.value_or(now()), [this, index, blob] {
+  events_.at(at, [this, index, blob, range, on_over = std::move(on_over)] {
     if (nodes_[index])
-      nodes_[index]->open(blob);
+      nodes_[index]->open(blob, range, on_over);
     else
       --unfinished_;
   });

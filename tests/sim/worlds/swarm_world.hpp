@@ -16,6 +16,7 @@
 #include "transfer/exchange.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,6 +29,12 @@
 namespace waggle::sim {
 
 using NodeIndex = std::uint32_t;
+
+/// The nodes below one leaf switch. They share a value of node.zone.
+struct SwarmZone {
+  std::vector<NodeIndex> nodes;
+  double uplink_rate = 1e12;  ///< to the other zones and the origin, in each direction [bytes/s]
+};
 
 struct SwarmWorldConfig {
   std::size_t node_count = 8;
@@ -57,20 +64,33 @@ struct SwarmWorldConfig {
   Duration news = std::chrono::milliseconds(75);        ///< from a commit until all know the holder
   Duration deaths = std::chrono::seconds(10);           ///< from a crash until all know
   Duration resets = std::chrono::milliseconds(1);       ///< until peers see its sessions end
+  std::vector<SwarmZone> zones{};                       ///< empty: one switch
+  std::size_t mesh_members = 0;                         ///< transfer.mesh_members
 };
 
-/// One client's read of one blob.
+/// The bytes [begin, end) of a blob.
+struct BlobRange {
+  std::uint64_t begin = 0, end = 0;
+  [[nodiscard]] std::uint64_t size() const { return end - begin; }
+};
+
+/// One request of a client, for a blob or a range of it.
 struct SwarmRead {
   Blob blob;
   SwarmId swarm{};
   ReaderId reader{};
+  BlobRange range;
+  bool is_sparse = false;   ///< the core was told where the range ends
+  bool needs_proof = true;  ///< it finishes only when the whole blob is proven
+  bool is_intact = false;   ///< when it finished, each byte of the range had reached the node
   std::uint64_t position = 0;
   TimePoint started{};
   TimePoint moved{};
   Duration worst_gap{};  ///< without a further byte, the wait for the first one included
   std::optional<TimePoint> first_bytes;  ///< of the blob that it may give to its client
-  std::optional<TimePoint> finished;     ///< proven
+  std::optional<TimePoint> finished;
   std::optional<transfer::SwarmError> error;
+  std::function<void(const SwarmRead&)> on_over;  ///< optional; called from the event loop
   [[nodiscard]] bool is_over() const { return finished || error; }
 };
 
@@ -83,6 +103,10 @@ class SwarmWorld {
 
   /// A client of `node` reads the whole blob, now or at `at`.
   void pull(NodeIndex node, const Blob& blob, std::optional<TimePoint> at = std::nullopt);
+  /// A client of `node` sends one request to the Hub port at `at`, without a range for the whole
+  /// blob. `on_over` may send the next one.
+  void request(NodeIndex node, const Blob& blob, std::optional<BlobRange> range, TimePoint at,
+               std::function<void(const SwarmRead&)> on_over);
   /// `node` holds it, and everybody knows.
   void hold(NodeIndex node, const Blob& blob);
   /// kill -9: sessions are reset, members learn of it later. Now or at `at`.
@@ -92,6 +116,11 @@ class SwarmWorld {
   /// kill -STOP: its sessions stay open.
   void stop(NodeIndex node) { links_.stop(node); }
   void set_rates(NodeIndex node, const PortRates& rates) { links_.set_rates(node, rates); }
+
+  /// Sees each output of each core. `peer` is the node that it is addressed to, if any.
+  using Observer = std::function<void(NodeIndex node, std::optional<NodeIndex> peer,
+                                      const transfer::ExchangeOutput& output)>;
+  void observe(Observer observer) { observer_ = std::move(observer); }
 
   void run_until(TimePoint end);
   /// Until every read of a live node is over; false when `budget` passed first.
@@ -111,6 +140,10 @@ class SwarmWorld {
     std::uint32_t frame_bytes_max = 0;              ///< of those received
     std::uint64_t inputs = 0;                       ///< of its core, all kinds
     std::size_t sessions_max = 0;
+    /// Payload received, duplicates and refused frames included [bytes].
+    std::uint64_t from_origin = 0, from_peers = 0;
+    std::uint64_t from_other_zones = 0;  ///< a part of from_peers
+    [[nodiscard]] std::uint64_t received() const { return from_origin + from_peers; }
   };
   [[nodiscard]] const Traffic& traffic(NodeIndex node) const;
   [[nodiscard]] std::uint64_t origin_bytes() const { return links_.sent_bytes(origin_port()); }
@@ -149,6 +182,8 @@ class SwarmWorld {
   std::map<Digest, Blob> blobs_;
   std::map<Digest, std::vector<Midstate>> midstates_;
   std::vector<std::unique_ptr<SwarmNode>> nodes_;
+  std::vector<std::uint64_t> zones_;  ///< by node; 0: none
+  Observer observer_;
   std::set<NodeIndex> corrupt_;
   std::uint64_t next_session_ = 1;
   std::uint64_t origin_requests_ = 0, login_requests_ = 0, refused_logins_ = 0;

@@ -1,0 +1,81 @@
+// A generated job: a cluster, one blob, and what each node reads of it and when.
+// See "Generated jobs" in docs/design/testing.md.
+#pragma once
+
+#include "sim/worlds/swarm_world.hpp"
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::sim {
+
+enum class ReadPattern : std::uint8_t {
+  whole,         ///< one request without a range
+  whole_ranges,  ///< the whole blob in ranges
+  interleaved,   ///< every n-th MiB
+  slice_ranges,  ///< a contiguous n-th in ranges
+  slice,         ///< a contiguous n-th in one request
+  header,        ///< the first 64 KiB
+};
+inline constexpr std::array<std::string_view, 6> read_pattern_names{
+    "whole", "whole_ranges", "interleaved", "slice_ranges", "slice", "header"};
+
+[[nodiscard]] inline std::string_view name_of(ReadPattern pattern) {
+  return read_pattern_names.at(static_cast<std::size_t>(pattern));
+}
+
+[[nodiscard]] inline double in_mib(std::uint64_t bytes) {
+  return static_cast<double>(bytes) / limits::MiB;
+}
+
+[[nodiscard]] inline double in_mbit(double bytes_per_second) { return bytes_per_second * 8 / 1e6; }
+
+struct JobNode {
+  std::size_t zone = 0;
+  double rate = 0;  ///< in each direction [bytes/s]
+  bool is_holder = false;
+  Duration start{};
+  ReadPattern pattern{};
+  std::vector<BlobRange> ranges;  ///< disjoint, in the order of the requests; none for a holder
+
+  [[nodiscard]] std::uint64_t read_bytes() const;
+};
+
+/// A value that is set replaces the drawn one. Each dimension has its own random stream.
+struct JobChoices {
+  std::optional<std::uint64_t> nodes_max;  ///< at least 2; 16 by default
+  std::optional<std::uint64_t> nodes;      ///< at least 2
+  std::optional<std::uint64_t> mib;        ///< the blob's size; at least 16
+  std::optional<std::uint64_t> mbit;       ///< a healthy node's rate; at least 1
+  std::optional<std::uint64_t> zones;      ///< at least 1
+  std::optional<std::uint64_t> holders;
+  std::optional<std::uint64_t> slow;       ///< the number of slow nodes
+  std::optional<std::uint64_t> spread_ms;  ///< of the start times
+  std::optional<ReadPattern> pattern;
+};
+
+struct JobPlan {
+  std::uint64_t seed = 0;
+  std::uint64_t blob_bytes = 0;
+  double healthy_rate = 0, origin_rate = 0;  ///< [bytes/s]
+  std::size_t zone_count = 1;
+  std::optional<double> uplink_rate;  ///< of each zone [bytes/s]; empty: unlimited
+  Duration start_spread{};
+  std::uint64_t slice_count = 2;
+  std::uint64_t range_bytes = 0;  ///< for whole_ranges and slice_ranges
+  std::uint64_t shift = 0;        ///< where the first slice begins; 0: slices are aligned to 1 MiB
+  std::size_t ranges_at_once = 1;
+  Duration range_gap{};  ///< from the end of a range to the next request
+  std::vector<JobNode> nodes;
+
+  [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
+  [[nodiscard]] SwarmWorldConfig world_config() const;
+  /// One line, without a line break.
+  [[nodiscard]] std::string describe() const;
+};
+
+}  // namespace waggle::sim

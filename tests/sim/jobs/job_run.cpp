@@ -1,0 +1,176 @@
+// The clients of a generated job, and its report.
+#include "sim/jobs/job_run.hpp"
+
+#include "sim/jobs/job_bounds.hpp"
+#include "sim/jobs/job_trace.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace waggle::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr TimePoint job_begin = TimePoint{} + 10s;  ///< the mesh of sessions is open by then
+constexpr Duration quiet_time = 3s;
+
+double quotient(std::uint64_t bytes, std::uint64_t base) {
+  return static_cast<double>(bytes) / static_cast<double>(base);
+}
+
+class JobRun {
+ public:
+  JobRun(const JobPlan& plan, bool traces)
+      : plan_(plan),
+        traces_(traces),
+        blob_(make_blob(fmt::format("job {}", plan.seed), plan.blob_bytes)),
+        world_(plan.world_config()),
+        next_range_(plan.nodes.size()) {
+    result_.nodes.resize(plan.nodes.size());
+  }
+
+  JobResult play() {
+    world_.run_until(job_begin);
+    if (traces_) {
+      world_.observe([this](NodeIndex node, std::optional<NodeIndex> peer,
+                            const transfer::ExchangeOutput& output) {
+        const std::string text = describe_output(output);
+        if (!text.empty()) trace(node, peer ? fmt::format("> n{} {}", *peer, text) : text);
+      });
+    }
+    for (NodeIndex i = 0; i < world_.size(); ++i) start(i);
+    const TimePoint deadline = job_begin + budget();
+    world_.run_until_done(budget());
+    // What a node is sent after its last read counts too.
+    for (std::uint64_t before = 0; before != received_bytes() && world_.now() < deadline;) {
+      before = received_bytes();
+      world_.run_until(world_.now() + quiet_time);
+    }
+    world_.check_invariants();
+    for (NodeIndex i = 0; i < world_.size(); ++i) {
+      result_.nodes[i].traffic = world_.traffic(i);
+      result_.nodes[i].sent_bytes = world_.sent_bytes(i);
+      result_.crossing_bytes += world_.traffic(i).from_other_zones;
+    }
+    result_.origin_bytes = world_.origin_bytes();
+    result_.origin_requests = world_.origin_requests();
+    return result_;
+  }
+
+ private:
+  /// Enough for the slowest node to send the blob to each of the others in turn.
+  [[nodiscard]] Duration budget() const {
+    const double slowest = std::ranges::min_element(plan_.nodes, {}, &JobNode::rate)->rate;
+    return 60s + plan_.start_spread +
+           from_seconds(static_cast<double>(blob_.size * world_.size()) / slowest);
+  }
+
+  [[nodiscard]] std::uint64_t received_bytes() const {
+    std::uint64_t bytes = 0;
+    for (NodeIndex i = 0; i < world_.size(); ++i) bytes += world_.traffic(i).received();
+    return bytes;
+  }
+
+  void start(NodeIndex index) {
+    const JobNode& node = plan_.nodes[index];
+    world_.set_rates(index, {node.rate, node.rate});
+    if (node.is_holder) world_.hold(index, blob_);
+    for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
+      request_next(index, job_begin + node.start);
+  }
+
+  void request_next(NodeIndex index, TimePoint at) {
+    const JobNode& node = plan_.nodes[index];
+    if (next_range_[index] == node.ranges.size()) return;
+    const BlobRange range = node.ranges[next_range_[index]++];
+    trace(index, fmt::format("Read {:.3f}-{:.3f} MiB at {:.4f}", in_mib(range.begin),
+                             in_mib(range.end), to_seconds(at - job_begin)));
+    world_.request(index, blob_,
+                   node.pattern == ReadPattern::whole ? std::nullopt : std::optional(range), at,
+                   [this, index](const SwarmRead& read) { read_over(index, read); });
+  }
+
+  void read_over(NodeIndex index, const SwarmRead& read) {
+    const JobNode& node = plan_.nodes[index];
+    JobNodeResult& result = result_.nodes[index];
+    trace(index, fmt::format("ReadOver {:.3f}-{:.3f} MiB sparse={} intact={} failed={}",
+                             in_mib(read.range.begin), in_mib(read.range.end), read.is_sparse,
+                             read.is_intact, read.error.has_value()));
+    if (read.reader != ReaderId{} && !read.is_sparse) result.asked_for_all = true;
+    if (read.is_intact) result.read_bytes += read.range.size();
+    if (result.read_bytes == node.read_bytes()) result.time = world_.now() - job_begin - node.start;
+    request_next(index, world_.now() + plan_.range_gap);
+  }
+
+  void trace(NodeIndex node, const std::string& text) const {
+    if (traces_) fmt::print("{:9.4f} n{} {}\n", to_seconds(world_.now() - job_begin), node, text);
+  }
+
+  const JobPlan& plan_;
+  const bool traces_;
+  const Blob blob_;
+  SwarmWorld world_;
+  std::vector<std::size_t> next_range_;  ///< by node
+  JobResult result_;
+};
+
+}  // namespace
+
+JobResult run_job(const JobPlan& plan, bool traces) { return JobRun(plan, traces).play(); }
+
+std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& result) {
+  std::vector<JobViolation> found;
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    const JobNode& node = plan.nodes[i];
+    const JobNodeResult& got = result.nodes[i];
+    if (!node.is_holder && !got.time) {
+      found.push_back({fmt::format("unfinished {}", name_of(node.pattern)),
+                       fmt::format("n{} read {:.2f} of {:.2f} MiB", i, in_mib(got.read_bytes),
+                                   in_mib(node.read_bytes()))});
+    }
+    if (got.traffic.received() > received_bytes_max(node).value_or(UINT64_MAX)) {
+      found.push_back({fmt::format("received {}{}", name_of(node.pattern),
+                                   got.asked_for_all ? " (not sparse)" : ""),
+                       fmt::format("n{} got {:.2f} for {:.2f} MiB", i,
+                                   in_mib(got.traffic.received()), in_mib(node.read_bytes()))});
+    }
+  }
+  if (result.origin_bytes > origin_bytes_max(plan)) {
+    found.push_back(
+        {"origin", fmt::format("{:.2f} copies", quotient(result.origin_bytes, plan.blob_bytes))});
+  }
+  return found;
+}
+
+std::string job_table(const JobPlan& plan, const JobResult& result) {
+  std::string table = fmt::format(
+      "node zone  Mb/s {:12} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}\n", "role",
+      "sent", "origin", "peers", "x-zone", "read", "in/read", "start", "time", "bound", "t/bound");
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    const JobNode& node = plan.nodes[i];
+    const JobNodeResult& got = result.nodes[i];
+    table += fmt::format("n{:<3} {:4} {:5.0f} {:12} {:7.2f} {:7.2f} {:7.2f} {:7.2f}", i, node.zone,
+                         in_mbit(node.rate), node.is_holder ? "holder" : name_of(node.pattern),
+                         in_mib(got.sent_bytes), in_mib(got.traffic.from_origin),
+                         in_mib(got.traffic.from_peers), in_mib(got.traffic.from_other_zones));
+    if (got.time) {
+      const double time = to_seconds(*got.time);
+      const double bound = to_seconds(time_bound(plan, node));
+      table += fmt::format(" {:7.2f} {:7.2f} {:7.2f} {:7.2f} {:7.2f} {:7.2f}",
+                           in_mib(got.read_bytes), quotient(got.traffic.received(), got.read_bytes),
+                           to_seconds(node.start), time, bound, time / bound);
+    }
+    table += '\n';
+  }
+  return table + fmt::format(
+                     "In MiB and s. Chunks of {} KiB. Origin: {:.2f} copies in {} requests. "
+                     "Between zones: {:.2f} copies, bound {:.2f}.\n",
+                     BlobLayout(plan.blob_bytes).chunk_bytes() / limits::KiB,
+                     quotient(result.origin_bytes, plan.blob_bytes), result.origin_requests,
+                     quotient(result.crossing_bytes, plan.blob_bytes),
+                     quotient(crossing_bytes_bound(plan), plan.blob_bytes));
+}
+
+}  // namespace waggle::sim

@@ -1,0 +1,164 @@
+// sim_jobs: plays generated jobs by seed, and prints their tables, traces and a summary.
+#include "sim/jobs/job_bounds.hpp"
+#include "sim/jobs/job_run.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <map>
+#include <set>
+
+namespace {
+
+using namespace waggle;
+using namespace waggle::sim;
+
+constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
+  --table        a line for each node; the default for one seed
+  --trace        each read, message and origin request
+  --quiet        only the summary
+  --nodes-max=N  draws up to N nodes instead of 16
+These replace a drawn value:
+  --nodes=N --mib=N --mbit=N --zones=N --holders=N --slow=N --spread-ms=N
+  --pattern=whole|whole_ranges|interleaved|slice_ranges|slice|header
+The exit status is 1 if a read did not finish or a byte bound was exceeded.
+)";
+
+struct Options {
+  std::uint64_t first = 1, last = 0;
+  bool table = false, trace = false, quiet = false;
+  JobChoices choices;
+};
+
+std::optional<std::uint64_t> parse_number(std::string_view text) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+bool parse_choice(std::string_view name, std::string_view value, JobChoices& choices) {
+  const auto set = [&](std::optional<std::uint64_t>& choice, std::uint64_t least) {
+    choice = parse_number(value);
+    return choice && *choice >= least;
+  };
+  if (name == "--nodes-max") return set(choices.nodes_max, 2);
+  if (name == "--nodes") return set(choices.nodes, 2);
+  if (name == "--mib") return set(choices.mib, 16);
+  if (name == "--mbit") return set(choices.mbit, 1);
+  if (name == "--zones") return set(choices.zones, 1);
+  if (name == "--holders") return set(choices.holders, 0);
+  if (name == "--slow") return set(choices.slow, 0);
+  if (name == "--spread-ms") return set(choices.spread_ms, 0);
+  const auto pattern = std::ranges::find(read_pattern_names, value);
+  if (name != "--pattern" || pattern == read_pattern_names.end()) return false;
+  choices.pattern = static_cast<ReadPattern>(pattern - read_pattern_names.begin());
+  return true;
+}
+
+bool parse_argument(std::string_view text, Options& options) {
+  if (text == "--table") return options.table = true;
+  if (text == "--trace") return options.trace = true;
+  if (text == "--quiet") return options.quiet = true;
+  if (const auto equals = text.find('='); equals != std::string_view::npos)
+    return parse_choice(text.substr(0, equals), text.substr(equals + 1), options.choices);
+  const auto dash = text.find('-');
+  const auto first = parse_number(text.substr(0, dash));
+  const auto last = dash == std::string_view::npos ? first : parse_number(text.substr(dash + 1));
+  if (!first || !last) return false;
+  options.first = *first;
+  options.last = *last;
+  return true;
+}
+
+/// Violations by kind, and percentiles of bytes and times, over many seeds.
+class Summary {
+ public:
+  void add(const JobPlan& plan, const JobResult& result) {
+    ++seed_count_;
+    for (const JobViolation& violation : violations_of(plan, result)) {
+      failed_.insert(plan.seed);
+      violations_[violation.kind].insert(plan.seed);
+    }
+    const auto sample = [&](const std::string& name, double value) {
+      samples_[name].emplace_back(value, plan.seed);
+    };
+    const double size = in_mib(plan.blob_bytes);
+    const bool is_cold = std::ranges::none_of(plan.nodes, &JobNode::is_holder);
+    sample(is_cold ? "copies from origin, cold" : "copies from origin, held",
+           in_mib(result.origin_bytes) / size);
+    if (plan.zone_count > 1) {
+      sample("copies between zones - bound",
+             (in_mib(result.crossing_bytes) - in_mib(crossing_bytes_bound(plan))) / size);
+    }
+    for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+      const JobNode& node = plan.nodes[i];
+      const JobNodeResult& got = result.nodes[i];
+      if (!got.time) continue;
+      const std::string pattern(name_of(node.pattern));
+      if (node.pattern == ReadPattern::header) {
+        sample("header: MiB received", in_mib(got.traffic.received()));
+        sample("header: seconds", to_seconds(*got.time));
+        continue;
+      }
+      sample("received/read " + pattern, in_mib(got.traffic.received()) / in_mib(got.read_bytes));
+      const double time = to_seconds(*got.time) / to_seconds(time_bound(plan, node));
+      const bool is_slow = node.rate < plan.healthy_rate;
+      sample(is_slow ? "time/bound slow" : "time/bound healthy", time);
+      if (!is_slow) sample("time/bound healthy " + pattern, time);
+    }
+  }
+
+  void print() {
+    fmt::print("\n{:32} {:>6} {:>7} {:>7} {:>7} {:>7}\n", "", "count", "min", "p50", "p95", "max");
+    for (auto& [name, values] : samples_) {
+      std::ranges::sort(values);
+      fmt::print("{:32} {:6} {:7.2f} {:7.2f} {:7.2f} {:7.2f} (seed {})\n", name, values.size(),
+                 values.front().first, values[values.size() / 2].first,
+                 values[values.size() * 95 / 100].first, values.back().first, values.back().second);
+    }
+    fmt::print("\n{} of {} seeds failed\n", failed_.size(), seed_count_);
+    for (const auto& [kind, seeds] : violations_) {
+      const auto end = std::ranges::next(seeds.begin(), 16, seeds.end());
+      fmt::print("{:36} {:4} seeds: {}{}\n", kind, seeds.size(), fmt::join(seeds.begin(), end, " "),
+                 end == seeds.end() ? "" : " ...");
+    }
+  }
+
+  [[nodiscard]] bool has_failures() const { return !failed_.empty(); }
+
+ private:
+  std::size_t seed_count_ = 0;
+  std::set<std::uint64_t> failed_;
+  std::map<std::string, std::set<std::uint64_t>> violations_;                     ///< seeds by kind
+  std::map<std::string, std::vector<std::pair<double, std::uint64_t>>> samples_;  ///< value, seed
+};
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  Options options;
+  const auto parse = [&](const char* text) { return parse_argument(text, options); };
+  if (!std::all_of(arguments + 1, arguments + count, parse) || options.last < options.first) {
+    std::fputs(usage, stderr);
+    return 2;
+  }
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);  // a failed assertion must not lose the last lines
+  const bool is_single = options.first == options.last;
+  Summary summary;
+  for (std::uint64_t seed = options.first; seed <= options.last; ++seed) {
+    const JobPlan plan = JobPlan::draw(seed, options.choices);
+    if (!options.quiet) fmt::print("{}\n", plan.describe());
+    const JobResult result = run_job(plan, options.trace);
+    summary.add(plan, result);
+    if (options.quiet) continue;
+    if (options.table || is_single) fmt::print("{}", job_table(plan, result));
+    for (const JobViolation& violation : violations_of(plan, result))
+      fmt::print("  FAILED {}: {}\n", violation.kind, violation.detail);
+  }
+  if (!is_single || options.quiet) summary.print();
+  return summary.has_failures() ? 1 : 0;
+}
