@@ -211,6 +211,12 @@ std::vector<NodeId> DirectoryNode::others(std::size_t count_max) const {
   return nodes;
 }
 
+bool DirectoryNode::is_in_own_zone(const NodeId& node) const {
+  const gossip::Member* own = gossip_.find(self_);
+  const gossip::Member* other = gossip_.find(node);
+  return own != nullptr && other != nullptr && own->zone == other->zone;
+}
+
 void DirectoryNode::refresh_members(TimePoint now) {
   if (refreshed_at_ && now - *refreshed_at_ < directory_members_age_max) return;
   refreshed_at_ = now;

@@ -75,6 +75,8 @@ class DirectoryNode {
   [[nodiscard]] NodeId home_of(TimePoint now, DirectoryKey key);
   /// The other members that answer a `read`.
   [[nodiscard]] std::vector<NodeId> others(std::size_t count_max) const;
+  [[nodiscard]] const NodeId& self() const { return self_; }
+  [[nodiscard]] bool is_in_own_zone(const NodeId& node) const;
   [[nodiscard]] std::size_t table_size() const { return table_.size(); }
 
  private:

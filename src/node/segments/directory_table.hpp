@@ -17,7 +17,8 @@ class DirectoryTable {
  public:
   /// Beyond this, a new key displaces another of its partition. An entry takes 33 to 75 bytes.
   static constexpr std::size_t entries_max = 3'000'000;
-  static constexpr std::size_t holders_max = 3;
+  /// The three oldest, over which readers spread, and the latest, which may not have its copy yet.
+  static constexpr std::size_t holders_max = 4;
 
   explicit DirectoryTable(std::function<bool(const NodeId&)> is_live)
       : is_live_(std::move(is_live)) {}

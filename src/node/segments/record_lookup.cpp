@@ -3,7 +3,6 @@
 #include "node/segments/record_lookup.hpp"
 
 #include "base/assert.hpp"
-#include "base/queue.hpp"
 #include "node/segments/pack_format.hpp"
 
 #include <algorithm>
@@ -75,10 +74,10 @@ std::optional<RecordLookup::Request> RecordLookup::next(TimePoint now) {
   if (holders_.empty() && query_.reach == Reach::members &&
       !std::exchange(has_asked_members_, true)) {
     for (const NodeId& member : directory_.others(members_asked_max)) {
-      if (!tried_.contains(member)) holders_.push_back(member);
+      if (!tried_.contains(member)) holders_.append(member);
     }
   }
-  asked_node_ = take_front(holders_);
+  asked_node_ = holders_.take();
   if (!asked_node_) return std::nullopt;
   tried_.insert(*asked_node_);
   return Request{asked_node_, {Kind::read, 0, {key_, query_.subject.item, query_.subject.bucket}}};
@@ -95,7 +94,11 @@ void RecordLookup::handle_reply(TimePoint now, std::optional<DirectoryMessage> r
 }
 
 void RecordLookup::handle_home(TimePoint now, const DirectoryMessage& reply) {
-  holders_.assign(reply.nodes.begin(), reply.nodes.end());
+  holders_ = HolderQueue(reply.nodes);
+  if (home_requests_ == 1) {
+    holders_.spread(directory_.self(), key_,
+                    [this](const NodeId& node) { return directory_.is_in_own_zone(node); });
+  }
   is_first_ = holders_.empty() && home_requests_ == 1;
   may_ask_home_ = !holders_.empty() && home_requests_ < home_requests_max;
   if (reply.age && !reply.values.empty())
@@ -112,9 +115,11 @@ void RecordLookup::handle_holder(TimePoint now, const NodeId& holder, DirectoryM
   const bool is_wanted = evidence && evidence->confirmed > query_.confirmed_after;
   // An outdated object still spares the download of its bytes, if the store names it again.
   if (!record || (!is_wanted && query_.confirmed_after && !record->is_object())) {
+    if (holders_.contains(holder)) return;  // it may still be waiting for its copy
     if (useless_.size() < DirectoryMessage::nodes_max) useless_.push_back(holder);
     return;
   }
+  holders_.remove(holder);
   may_ask_home_ = false;
   if (record_ && !is_wanted) return;
   record->source = content::Source::peer;

@@ -4,8 +4,8 @@
 
 #include "content/segments/record.hpp"
 #include "node/segments/directory_node.hpp"
+#include "node/segments/holder_queue.hpp"
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -76,7 +76,7 @@ class RecordLookup {
 
   std::optional<NodeId> asked_node_;
   TimePoint asked_at_{};
-  std::deque<NodeId> holders_;   ///< still to be asked
+  HolderQueue holders_;          ///< still to be asked
   std::vector<NodeId> useless_;  ///< holders that the home should forget
   std::set<NodeId> tried_;
   int home_requests_ = 0;

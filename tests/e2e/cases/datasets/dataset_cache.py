@@ -3,7 +3,7 @@
 import time
 
 from harness.cases import case, expect, expect_copies, expect_equal, long_case
-from harness.clients import http_pull
+from harness.clients import http_get, http_pull
 from harness.cluster import merged
 from harness.datasets.meter import KIB, SMALL_BYTES, data_files, restart_in_order
 from harness.datasets.reader import address_of, expect_found, read_objects, read_shards
@@ -65,6 +65,18 @@ def _(context):
 @case("a neighbour finds a node's small objects after a restart of either node")
 def _(context):
     found_after_restarts(context, FEW)
+
+
+@case("a reader takes small objects from the holder in its zone")
+def _(context):
+    store = SyntheticStore(context.scratch, FEW)
+    cluster = start_nodes(context, 1, config=store.config(revalidate="5m"))
+    near, reader = (cluster.add({"node": {"zone": "b"}}).start() for _ in range(2))
+    cluster.wait_joined()
+    for holder in (cluster.nodes[0], near):
+        read_objects(store, holder, FEW)
+    expect_equal(read_objects(store, reader, FEW), 0, "bytes from the store")
+    wait_for(lambda: near.metrics().total("waggle_upload_bytes_total") == FEW.count * FEW.size, 10, "the near holder sent all")
 
 
 @case("a thousand small objects take few files, and are still cached after a restart")
@@ -144,6 +156,22 @@ def _(context):
         expect(0.65 < share < 1.25, f"the rate is {share:.2f} of {key}")
         node.change_config({"transfer": {key: 0}})
         run(node, "reload")
+
+
+@long_case("short ranges from the store keep to max_download, also on a paused node")
+def _(context):
+    dataset, size = Dataset(6, 8 * MIB), MIB // 2
+    store = SyntheticStore(context.scratch, dataset)
+    node = start_nodes(context, 1, config=merged(store.config(), {"transfer": {"max_download": MIB}})).nodes[0]
+    for command in ("resume", "pause"):
+        run(node, command)
+        began, before = time.monotonic(), node.source_bytes()["upstream"]
+        for number in dataset.numbers:
+            url = "http://{}:{}/{}/{}".format(*address_of(node), BACKED, dataset.key(number))
+            answer = http_get(url, {"Range": f"bytes={MIB}-{MIB + size - 1}"})
+            expect(answer.body == dataset.content(number)[MIB:MIB + size], "wrong bytes")
+        share = (node.source_bytes()["upstream"] - before) / (time.monotonic() - began) / MIB
+        expect(0 < share < 1.1, f"after {command}, the rate is {share:.2f} of max_download")
 
 
 @long_case("nodes without sessions, as in a large cluster, begin to read at once and fetch each object about once")

@@ -1,10 +1,12 @@
 // The segment directory: one home's answers, and its messages.
 #include "content/segments/record.hpp"
 #include "node/segments/directory_table.hpp"
+#include "node/segments/holder_queue.hpp"
 #include "unit/identity_of.hpp"
 
 #include <doctest/doctest.h>
 
+#include <map>
 #include <set>
 
 using namespace waggle;
@@ -50,6 +52,39 @@ TEST_SUITE("node/directory") {
     for (const std::uint64_t node : {1U, 2U, 3U}) home.claim(node);
     CHECK(home.claim(3, {directory_node(1)}) == std::vector{directory_node(2)});
     CHECK(home.claim(2, {directory_node(1)}).empty());
+  }
+
+  TEST_CASE("four readers at once spread evenly over three holders") {
+    OneHome home;
+    const std::vector readers{directory_node(4), directory_node(5), directory_node(6),
+                              directory_node(7)};
+    std::map<NodeId, int> sent{
+        {directory_node(1), 0}, {directory_node(2), 0}, {directory_node(3), 0}};
+    for (DirectoryKey key = 1; key <= 256; ++key) {
+      const DirectoryMessage claim{DirectoryKind::claim, 1, {key}};
+      for (const auto& [holder, count] : sent) home.table.handle(home.now, holder, claim);
+      for (const NodeId& reader : readers) {
+        HolderQueue queue(home.table.handle(home.now, reader, claim).nodes);
+        queue.spread(reader, key, [](const NodeId&) { return true; });
+        NodeId asked = queue.take().value();
+        while (!sent.contains(asked)) asked = queue.take().value();  // no reader has its copy yet
+        ++sent[asked];
+      }
+    }
+    for (const auto& [holder, count] : sent) CHECK(count < 4 * 256 * 2 / 5);
+  }
+
+  TEST_CASE("a holder in the reader's zone is asked first, and again after the older ones") {
+    const std::vector holders{directory_node(1), directory_node(2), directory_node(3)};
+    for (DirectoryKey key = 1; key <= 32; ++key) {
+      HolderQueue queue(holders);
+      queue.spread(directory_node(4), key, [&](const NodeId& node) { return node == holders[2]; });
+      std::vector<NodeId> asked;
+      while (!queue.empty()) asked.push_back(queue.take().value());
+      REQUIRE(asked.size() > holders.size());
+      CHECK(asked.front() == holders[2]);
+      CHECK(std::vector(asked.end() - 3, asked.end()) == holders);
+    }
   }
 
   TEST_CASE("a dead holder is not named") {
