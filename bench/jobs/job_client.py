@@ -8,6 +8,7 @@ import ctypes
 import functools
 import importlib
 import importlib.util
+import itertools
 import mmap
 import os
 import random
@@ -19,6 +20,7 @@ from typing import Any
 
 Download = Callable[[], object]
 RANGE_BYTES, RANGES_AT_ONCE = 5 << 20, 10
+SAFETENSORS_OFFSETS = 8, 20_008  # a loader reads the length of the header, then the header, and then the tensors
 
 
 def command(_endpoint: str, _directory: str, words: list[str]) -> Download:
@@ -94,11 +96,14 @@ def runai(endpoint: str, directory: str, words: list[str]) -> Download:
         memory = ctypes.c_char.from_buffer(mmap.mmap(file.fileno(), size))
 
     def download() -> None:
-        library.runai_request(streamer, [f"s3://{words[0]}"], [1], [0], [size], [ctypes.addressof(memory)])
-        code = library.runai_response(streamer)[0]
-        library.runai_end(streamer)
-        if code:
-            sys.exit(f"the streamer failed: {library.runai_response_str(code)}")
+        try:
+            for first, end in itertools.pairwise((0, *SAFETENSORS_OFFSETS, size)):
+                library.runai_request(streamer, [f"s3://{words[0]}"], [1], [first], [end - first],
+                                      [ctypes.addressof(memory) + first])
+                if code := library.runai_response(streamer)[0]:
+                    sys.exit(f"the streamer failed: {library.runai_response_str(code)}")
+        finally:
+            library.runai_end(streamer)
 
     return download
 

@@ -94,6 +94,7 @@ S3_READS = {
 }
 
 _CAPPED = Row("s3", nodes=1, mib=24, mbit=400, cap=2 * MIB, goals={"of_cap": 1.1})
+_CAPPED_CROWD = replace(_CAPPED, nodes=5, mib=32, cap=3_000_000, goals={"copies": 1.05, "of_cap": 1.1})
 CAPS = {
     "cap-image": replace(_CAPPED, source="registry", files=3),
     "cap-hub-scattered": replace(_CAPPED, source="hub", mib=64, pattern=patterns.scattered),
@@ -104,7 +105,8 @@ CAPS = {
     "cap-s3-parts": replace(_CAPPED, cap=MIB, pattern=patterns.parts_of(5_000_000), at_once=10),
     **{f"cap-paused-{source}": replace(_CAPPED, source=source, is_paused=True) for source in ("registry", "hub", "s3")},
     "cap-s3-upload": replace(_CAPPED, is_upload=True, goals={"of_cap": None}),  # max_upload covers only peers
-    "cap-s3-crowd": replace(_CAPPED, nodes=5, mib=32, cap=3_000_000, goals={"copies": 1.05, "of_cap": 1.1}),
+    "cap-s3-crowd": _CAPPED_CROWD,
+    "cap-s3-crowd-ranges": replace(_CAPPED_CROWD, client="boto3", config={"transfer": {"max_upload": _CAPPED_CROWD.cap}}),
 }
 
 _ZONES = replace(IMAGE, nodes=9, zones=3)
