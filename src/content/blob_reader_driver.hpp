@@ -51,8 +51,10 @@ class BlobReader {
   virtual Async<BodyPart> next(mirror::ByteRange rest, Deadline deadline) = 0;
   /// Ends the current wait and all later ones with MirrorError::canceled.
   virtual void cancel();
-  /// ReadPolicy::is_prefetch, for the reader of an object or of a provisional blob.
+  /// ReadPolicy::is_prefetch, for the reader of an object.
   virtual void set_prefetch(bool /*is_prefetch*/) {}
+  /// Ends ReadPolicy::is_ahead.
+  virtual void client_arrived() {}
 
   /// A descriptor whose file holds exactly the proven blob, for sendfile after open(). It stays
   /// open as long as the reader lives. nullopt: read through next().
@@ -144,6 +146,9 @@ class WrappingReader : public BlobReader {
   }
   [[nodiscard]] std::optional<int> complete_file_descriptor() const override {
     return inner_ ? inner_->complete_file_descriptor() : std::nullopt;
+  }
+  void client_arrived() override {
+    if (inner_) inner_->client_arrived();
   }
   void file_bytes_sent(std::uint64_t bytes) override { inner_->file_bytes_sent(bytes); }
   [[nodiscard]] std::string refused() const override { return inner_ ? inner_->refused() : ""; }

@@ -45,6 +45,8 @@ struct ReadPolicy {
   bool is_containerd = false;
   /// Nobody waits for the bytes, so other reads go first.
   bool is_prefetch = false;
+  /// The client is still reading an earlier part of the same object.
+  bool is_ahead = false;
 
   /// Makes the read lazy and sparse if the client asks for a short range.
   void follow_range(const std::optional<mirror::RangeSpec>& range, std::uint64_t bytes_max) {
@@ -116,9 +118,10 @@ class BlobStore {
   [[nodiscard]] virtual std::unique_ptr<BlobReader> open(
       const BlobRef& blob, const std::optional<mirror::RangeSpec>& range) = 0;
 
-  /// Joins the nodes that want the same content, whose digest is a stand-in. Null if the relay
-  /// cannot carry it, or no other node could want it. @pre blob.size
-  [[nodiscard]] virtual std::shared_ptr<ProvisionalBlob> open_provisional(const BlobRef& /*blob*/) {
+  /// Content whose digest is unknown. Null if this store cannot share such content.
+  /// @param on_end  runs inside an event of the node, once the blob is stored or cannot be
+  [[nodiscard]] virtual std::shared_ptr<ProvisionalBlob> open_provisional(
+      const Callback<Digest>& /*on_end*/) {
     return nullptr;
   }
 

@@ -20,7 +20,7 @@ content_driver_sources = files(
   'segments/object_versions_driver.cpp',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
-  'segments/segment_relay_driver.cpp',
+  'segments/segment_origin_driver.cpp',
   'segments/shared_objects_driver.cpp',
   'segments/short_body_driver.cpp',
   'segments/version_probe_driver.cpp',

@@ -15,10 +15,8 @@ class OriginControl {
   virtual ~OriginControl() = default;
 
   /// @param bytes  what the reader has still to fetch
-  [[nodiscard]] virtual OriginAdvice advise(const std::string& origin, std::uint64_t bytes,
-                                            bool is_prefetch) = 0;
-  /// The result's start() waits for its turn. Its body may break off if the origin is overloaded,
-  /// and is then to be resumed with a new request.
+  [[nodiscard]] virtual OriginAdvice advise(const std::string& origin, std::uint64_t bytes) = 0;
+  /// The result's start() waits for its turn.
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> govern(
       SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) = 0;
 };

@@ -20,10 +20,9 @@ struct OriginPace {
   }
 };
 
-/// A request for a part of an object whose digest is unknown, so that no swarm can make it.
+/// A request for a part of an object that no swarm makes.
 struct SegmentRequest {
-  std::string origin;        ///< see Origin::id()
-  std::uint64_t reader = 0;  ///< the same for all requests of one read
+  std::string origin;  ///< see Origin::id()
   std::uint64_t bytes = 0;
   bool is_direct = false;  ///< for one client alone: it is measured, but never waits
 };
@@ -31,10 +30,8 @@ struct SegmentRequest {
 /// How a reader should fetch from an origin at the moment.
 struct OriginAdvice {
   OriginPace pace;
-  std::size_t room = 0;            ///< for further requests beside those that are running
+  std::size_t requests_max = 1;    ///< the origin's concurrency limit
   bool wants_one_request = false;  ///< requests cost more than they gain
-  /// Peers send this node so much that a request for the same bytes would only share its link.
-  bool is_link_busy = false;
 };
 
 }  // namespace waggle::content

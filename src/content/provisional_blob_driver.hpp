@@ -1,26 +1,27 @@
-// Content that travels by the relay before its digest is known. One node feeds it from the origin,
-// and each node stores it under the digest of what has arrived. Design: docs/design/objects.md.
+// Content that is fetched and shared like a blob before its digest is known. Each node stores it
+// under the digest of what has arrived. Design: docs/design/objects.md.
 #pragma once
 
-#include "base/digest.hpp"
 #include "content/blob_reader_driver.hpp"
-
-#include <memory>
+#include "content/blob_store.hpp"
 
 namespace waggle::content {
 
-/// Its parts name their source. The stored blob is safe from eviction while the object lives.
-class ProvisionalBlob : public BlobReader {
+/// The blob is stored only while this object lives, and is safe from eviction for as long.
+class ProvisionalBlob {
  public:
-  /// This node fetches what is missing, with one request to the blob's origin. At most once.
-  virtual void feed() = 0;
-  /// Waits for the commit. @pre all bytes were read
-  virtual Async<Digest> stored() = 0;
-  /// Keeps the descriptor of the parts open, also beyond this object's life.
-  [[nodiscard]] virtual std::shared_ptr<const void> file() const = 0;
-  /// The verified bytes, in any order.
-  [[nodiscard]] virtual std::uint64_t received_bytes() const = 0;
-  [[nodiscard]] virtual bool has_peers() const = 0;
+  virtual ~ProvisionalBlob() = default;
+
+  /// As BlobStore::open. @param blob  has the size, and always the same stand-in for the digest
+  [[nodiscard]] virtual std::unique_ptr<BlobReader> open(
+      const BlobRef& blob, const std::optional<mirror::RangeSpec>& range) = 0;
+  /// The origin has an open response with these chunks. @pre a reader wants them
+  virtual void feed(const mirror::ByteRange& chunks) = 0;
+  /// True while chunks are arriving, or the complete blob is being stored.
+  [[nodiscard]] virtual bool is_under_way() const = 0;
+  [[nodiscard]] virtual bool has_bytes() const = 0;
+  /// True if some of the bytes came from the origin, and not from other nodes.
+  [[nodiscard]] virtual bool is_fetched_here() const = 0;
 };
 
 }  // namespace waggle::content

@@ -92,6 +92,7 @@ content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobO
   blob.policy.lazy = blob.policy.sparse = owner.is_sparse;
   blob.policy.hold_tail = !owner.is_sparse;
   blob.policy.is_prefetch = owner.is_prefetch;
+  blob.policy.is_ahead = owner.is_ahead;
   return blob;
 }
 

@@ -29,6 +29,7 @@ struct BlobOwner {
   std::shared_ptr<const content::Origin> fallback{};
   bool is_sparse = false;    ///< see content::ReadPolicy::sparse
   bool is_prefetch = false;  ///< see content::ReadPolicy::is_prefetch
+  bool is_ahead = false;     ///< see content::ReadPolicy::is_ahead
 };
 
 /// A blob that can come only from the cache or from its holders, as a part of an object.

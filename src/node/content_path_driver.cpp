@@ -102,8 +102,7 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
                   [this] { return core_.now(); }, *lookups_, activity(), *gate_,
                   containerd_keeps_after(config.cache), config.transfer.early_bytes == "own",
-                  [this]() -> SmallCopies& { return records_->small_copies(); },
-                  config.transfer.relay});
+                  [this]() -> SmallCopies& { return records_->small_copies(); }});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();
@@ -139,9 +138,9 @@ void ContentPath::open_shared_objects(const TransferLimits& limits) {
       core_, *local_, *writers_, *content_, writer_, payload_->committers(), name_pack};
   records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits,
                                               config_.config.node.data_dir);
-  const mirror::SegmentFetches::Deps deps{*content_,       *writers_, writers_->for_datasets(),
-                                          *records_,       *lookups_, fetches_->segments(),
-                                          limits.download, *segments_};
+  const mirror::SegmentFetches::Deps deps{*content_, *writers_, writers_->for_datasets(),
+                                          *records_, *lookups_, fetches_->segments(),
+                                          *segments_};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }
 

@@ -218,9 +218,33 @@ void Distributor::sync_log(TimePoint now) {
   settle(now);
 }
 
+namespace {
+
+/// The swarm of a partly read segment reserves room for all of it while it waits for the next
+/// range. Scattered reads would fill the cache that way, so the oldest are closed beyond a share of
+/// the quota.
+void close_idle_segments(TimePoint now, transfer::Exchange& exchange,
+                         const cache::Catalog& catalog) {
+  constexpr std::uint64_t quota_one_in = 16;
+  const std::uint64_t idle_max = std::max(catalog.quota_bytes() / quota_one_in, limits::extent_bytes);
+  if (catalog.reserved() <= idle_max) return;
+  const std::vector<transfer::SwarmStatus> swarms = exchange.swarms();
+  std::uint64_t idle = 0;
+  for (auto swarm = swarms.rbegin(); swarm != swarms.rend(); ++swarm) {
+    const std::uint64_t size = swarm->size.value_or(0);
+    if (swarm->readers > 0 || swarm->is_under_way || swarm->proven || size >= limits::extent_bytes)
+      continue;
+    idle += size - swarm->have_bytes;
+    if (idle > idle_max) exchange.close_unread(now, swarm->key.digest);
+  }
+}
+
+}  // namespace
+
 std::optional<SwarmId> Distributor::open(TimePoint now, const transfer::SwarmKey& key,
                                          std::optional<std::uint64_t> size_hint) {
   now_ = now;
+  if (!exchange_.find(key.tag())) close_idle_segments(now, exchange_, inventory_.catalog());
   const cache::CopyEntry* partial = inventory_.catalog().find_partial(key.digest, key.origin);
   if (partial != nullptr) size_hint = partial->size;
   const auto swarm = exchange_.open(now, key, size_hint);
@@ -317,7 +341,7 @@ bool Distributor::route_exchange() {
             commands_.push_back(
                 transfer::SendControl{item.session, on_channel(Channel::exchange, item.message)});
           } else if constexpr (std::is_same_v<T, transfer::CreateBlob>) {
-            // An earlier release may have left a journal.
+            // An earlier release, or a reader of ranges, may have left a journal.
             if (inventory_.catalog().find_partial(item.key.digest, item.key.origin) != nullptr)
               item.is_temporary = false;
             if (inventory_.begin_download(now_, item)) return commands_.push_back(std::move(item));
@@ -462,6 +486,12 @@ bool Distributor::is_live(const NodeId& node) const {
 bool Distributor::takes_whole_chunks(const NodeId& node) const {
   const gossip::Member* member = gossip_.find(node);
   return member != nullptr && member->version_max >= chunk_shares_version;
+}
+
+bool Distributor::knows_ranges(const NodeId& node) const {
+  constexpr std::uint8_t ranges_version = 6;
+  const gossip::Member* member = gossip_.find(node);
+  return member != nullptr && member->version_max >= ranges_version;
 }
 
 std::size_t Distributor::holders(const Digest& digest, std::span<NodeId> out) {

@@ -13,6 +13,7 @@
 #include "transfer/swarm/swarm_set.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <map>
 #include <set>
@@ -23,7 +24,8 @@ namespace {
 
 constexpr std::uint64_t feed_rate_min = 1'000'000;  ///< in bytes per second
 
-ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
+ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity,
+                           const ClusterView& view) {
   return {.self = identity.node_id(),
           .incarnation = config.incarnation,
           .id_key = IdKey::for_cluster(config.cluster_name),
@@ -31,7 +33,8 @@ ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identit
           .payload_bytes_max = config.claim_payload_bytes_max,
           .in_flight_per_host = config.in_flight_per_host,
           .tuning = config.tuning.claims,
-          .permit_tuning = config.tuning.host_permits};
+          .permit_tuning = config.tuning.host_permits,
+          .knows_ranges = [&view](const NodeId& node) { return view.knows_ranges(node); }};
 }
 
 }  // namespace
@@ -91,7 +94,7 @@ struct Exchange::Impl {
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
                      TimePoint now)
     : config(given),
-      claims(claims_config(given, identity)),
+      claims(claims_config(given, identity, view)),
       leases(
           identity.node_id(),
           [this](const Digest& digest) { return claims.registrars(digest).front(); },
@@ -215,8 +218,7 @@ void Exchange::Impl::close_idle_swarms(TimePoint now) {
   for (const bool finished : {true, false}) {
     std::vector<const Swarm*> idle;
     for (const auto& [id, swarm] : swarms.all()) {
-      if (swarm->idle_until() && swarm->blob().is_committed() == finished)
-        idle.push_back(swarm.get());
+      if (swarm->idle_until() && swarm->is_finished() == finished) idle.push_back(swarm.get());
     }
     std::ranges::stable_sort(idle, std::greater(), &Swarm::idle_until);
     const IdleSwarmTuning& tuning = config.tuning.idle_swarms;
@@ -277,24 +279,21 @@ Exchange::~Exchange() = default;
 std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
                                       std::optional<std::uint64_t> size_hint) {
   if (const auto known = impl_->swarms.id_of(key.tag())) return known;
-  // As a feeder or a hop, a node with a low rate limit would set everybody's pace.
-  const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
-  if (is_provisional(key.origin) &&
-      impl_->context.paces.own_limit() * slow.factor < slow.origin_rate_max)
-    return std::nullopt;
+  WAGGLE_ASSERT(size_hint || !is_provisional(key.origin));
   impl_->close_idle_swarms(now);
   if (impl_->swarms.all().size() >= limits::swarms_max) return std::nullopt;
   const SwarmId id{impl_->next_swarm++};
   auto swarm = std::make_unique<Swarm>(impl_->context, id, key, now);
-  if (size_hint) swarm->hint_size(now, *size_hint);
+  if (size_hint) swarm->expect_size(now, *size_hint);
   impl_->swarms.add(std::move(swarm));
   impl_->settle_woken(now);
   return id;
 }
 
 void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
-                          bool lazy, std::uint64_t end) {
-  if (Swarm* found = impl_->swarms.wake(swarm)) found->add_reader(now, reader, offset, lazy, end);
+                          bool lazy, std::uint64_t end, bool is_ahead) {
+  if (Swarm* found = impl_->swarms.wake(swarm))
+    found->add_reader(now, reader, offset, lazy, end, is_ahead);
   impl_->settle_woken(now);
 }
 
@@ -306,8 +305,27 @@ void Exchange::set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_prefetch(reader, is_prefetch);
 }
 
-void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t size) {
-  if (Swarm* found = impl_->swarms.wake(swarm)) found->feed(now, size);
+void Exchange::set_read_ahead(SwarmId swarm, ReadAhead mode) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->set_read_ahead(mode);
+}
+
+void Exchange::set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->set_ahead(now, reader, is_ahead);
+  impl_->settle_woken(now);
+}
+
+// As a fetcher or a hop, a node with a low rate limit would set everybody's pace. It therefore
+// shares unfinished segments only with nodes whose limit is about the same.
+std::string Exchange::provisional_origin(const std::string& server) const {
+  const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
+  const double limit = impl_->context.paces.own_limit();
+  const std::string group =
+      limit * slow.factor < slow.origin_rate_max ? std::to_string(std::ilogb(limit)) : "any";
+  return with_mode(server + " rate:" + group, SwarmMode::provisional);
+}
+
+void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t begin, std::uint64_t end) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->feed(now, begin, end);
   impl_->settle(now);
 }
 
@@ -322,13 +340,10 @@ FetchId Exchange::ask_segment_request(TimePoint now, const content::SegmentReque
 }
 
 content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
-                                       std::uint64_t bytes, bool is_prefetch) {
+                                       std::uint64_t bytes) {
   const auto window = impl_->context.origins.window(origin);
-  const std::size_t room = impl_->segments.room(now, origin);
-  if (room == 0 && bytes > 0 && !is_prefetch) window->reader_waits(now);
-  return {window->pace(), is_prefetch && window->does_reader_wait(now) ? 0 : room,
-          window->has_quota(now) || window->is_one_request_quicker(bytes),
-          impl_->context.downlink.is_busy(now, window->pace())};
+  return {window->pace(), window->limit().limit(),
+          window->has_quota(now) || window->is_one_request_quicker(bytes)};
 }
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
@@ -545,6 +560,9 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
     const Duration interval = impl_->config.tuning.precedence.trickle_interval;
     if (paused != nullptr && now - paused->last_progress < interval) return turn.value_or(0);
   }
+  // A reader's ranges bound what is fetched, and a slow node that wants them too must not set its
+  // pace.
+  if (own != nullptr && own->state().readers.are_slicing()) return std::nullopt;
   // Peers can leave a finished segment's holder for the origin, but not its feeder.
   if (own != nullptr && own->blob().is_provisional()) {
     const std::uint64_t uplink_rate = impl_->context.sessions.relayed_in(std::chrono::seconds(1));

@@ -49,6 +49,8 @@ class ClusterView {
   [[nodiscard]] virtual bool index_ready() const = 0;
   /// False for a member of release 0.3.0 or earlier, which divides a holder's blob only by blocks.
   [[nodiscard]] virtual bool takes_whole_chunks(const NodeId&) const { return true; }
+  /// False for a member of release 0.4.0 or earlier, to which every wanter wants the whole blob.
+  [[nodiscard]] virtual bool knows_ranges(const NodeId&) const { return true; }
   /// False if swarms of this origin are told that the complete blob is not here.
   [[nodiscard]] virtual bool offers(TimePoint, const Digest&, std::string_view /*origin*/) const {
     return true;
@@ -151,7 +153,8 @@ struct CreateBlob {
   SwarmId swarm{};
   SwarmKey key;
   std::uint64_t size = 0;
-  bool is_temporary = false;  ///< it needs no journal, because it is never resumed
+  bool is_temporary = false;   ///< it needs no journal, because it is never resumed
+  bool is_first_copy = false;  ///< a provisional swarm, which this node is going to fetch
 };
 /// Hash the buffered bytes of (swarm, chunk, source) against the proof and, if they match, store
 /// them with `record` (the serialized CREC; empty for a link). Answer: chunk_verified. A buffer of
@@ -298,9 +301,10 @@ enum class ChunkVerdict : std::uint8_t {
 struct FetchHead {
   unsigned status = 0;
   std::optional<std::uint64_t>
-      total_size;          ///< of the blob: Content-Range total, or Content-Length of a 200
-  bool whole = false;      ///< a 200 to a range request: the body is the whole blob from byte 0
-  bool logged_in = false;  ///< each other node's first request costs two more: a 401 and a token
+      total_size;             ///< of the blob: Content-Range total, or Content-Length of a 200
+  bool whole = false;         ///< a 200 to a range request: the body is the whole blob from byte 0
+  bool logged_in = false;     ///< each other node's first request costs two more: a 401 and a token
+  bool is_continued = false;  ///< the response was open before, so it shows no latency
 };
 struct FetchEnd {
   enum class Kind : std::uint8_t {
@@ -334,6 +338,14 @@ struct SwarmStatus {
   std::uint64_t have_bytes = 0;
   std::size_t peers = 0, readers = 0;
   bool proven = false;
+  bool is_under_way = false;  ///< chunks are arriving, or the proof or the commit is running
+};
+
+/// What a swarm fetches beyond the ranges of its sparse readers.
+enum class ReadAhead : std::uint8_t {
+  eager,   ///< a container is likely to read on, and waits for each miss
+  frugal,  ///< a rank reads only its slice: see ReadRuns
+  none,    ///< the blob is a segment, and the reader of its object decides
 };
 
 /// Contract: after any input drain poll_output, then re-read poll_timeout, before the next input.
@@ -349,18 +361,25 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
 
   // Readers.
-  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy, and for
-  /// a provisional swarm on a node with a low rate limit.
+  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy.
   /// @param size_hint  of an earlier partial download: its file is opened at once. Upstream or a
-  /// prover corrects it.
+  /// prover corrects it. A provisional swarm needs it, and opens its file only when bytes are due.
   /// @pre the blob is not complete here
   [[nodiscard]] std::optional<SwarmId> open(TimePoint now, const SwarmKey& key,
                                             std::optional<std::uint64_t> size_hint = std::nullopt);
   /// @param lazy  it reads a piece at any place and goes (overlaybd): a chunk that nobody near has
   /// is fetched for it under a lease, and its leaving does not close the swarm at once
   /// @param end  not 0: a *sparse* lazy reader, for which nothing beyond this offset is fetched
+  /// @param is_ahead  see set_ahead()
   void add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
-                  bool lazy = false, std::uint64_t end = 0);
+                  bool lazy = false, std::uint64_t end = 0, bool is_ahead = false);
+  /// Before add_reader(). The default is ReadAhead::eager.
+  void set_read_ahead(SwarmId swarm, ReadAhead mode);
+  /// The reader's client is still in an earlier segment. It takes what other nodes fetch, but a
+  /// provisional swarm turns to the origin for it only when the concurrency limit has room.
+  void set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead);
+  /// The origin in the key of this node's provisional swarms.
+  [[nodiscard]] std::string provisional_origin(const std::string& server) const;
   /// Whenever the swarm's sparse readers have left for a moment, up to config.extents_ahead_max
   /// further extents of the blob are downloaded.
   void prefetch_when_idle(SwarmId swarm);
@@ -368,9 +387,9 @@ class Exchange {
   void expect_ranges(SwarmId swarm);
   /// Nobody waits for this reader, so its swarm gives way to those with other readers.
   void set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch);
-  /// This node fetches what its provisional swarm lacks, with one StartFetch. The swarm fails if
-  /// that does. @pre size >= limits::single_chunk_below
-  void feed(TimePoint now, SwarmId swarm, std::uint64_t size);
+  /// A request of ask_segment_request() is bringing the bytes [begin, end) of a provisional swarm,
+  /// so the swarm's next StartFetch is for these. @pre they are whole chunks
+  void feed(TimePoint now, SwarmId swarm, std::uint64_t begin, std::uint64_t end);
   void move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset);
   /// The last reader's leaving lets begun requests finish, releases the rest, and closes the swarm
   /// after 30 s (or at once when nothing is under way).
@@ -378,13 +397,13 @@ class Exchange {
   /// A client brought a new way to upstream (URL, credential): what was denied before may work now.
   void retry_upstream(TimePoint now, SwarmId swarm);
 
-  // Segments. A StartFetch with the returned id and no swarm allows the request, and a CancelFetch
-  // asks to resume it with a new one. Answers: fetch_head with the body's length as the size,
-  // fetch_progress, and always fetch_ended.
+  // Requests for objects that no swarm makes. A StartFetch with the returned id and no swarm allows
+  // the request. Answers: fetch_head with the body's length as the size, fetch_progress, and always
+  // fetch_ended.
   [[nodiscard]] FetchId ask_segment_request(TimePoint now, const content::SegmentRequest& request);
   /// @param bytes  what the reader has still to fetch
   [[nodiscard]] content::OriginAdvice advise(TimePoint now, const std::string& origin,
-                                             std::uint64_t bytes, bool is_prefetch = false);
+                                             std::uint64_t bytes);
 
   // Cluster.
   /// transfer.max_upload and max_download [bytes/s]; 0: none. The drivers enforce them.

@@ -71,6 +71,7 @@ std::vector<Bytes> seeds() {
       ReachedMessage{tag, 3, {Midstate{}}},
       HearMessage{tag},
       LostMessage{tag, ChunkIndex{1}, {0, 3}},
+      WantRangesMessage{tag, {{{0, 4}, {9, 300}}}, true},
   };
   std::vector<Bytes> out;
   for (const auto& message : messages) out.push_back(encode(message));

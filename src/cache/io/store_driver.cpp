@@ -269,13 +269,20 @@ Result<PartialHandle> StoreDriver::begin_temporary(const Digest& digest, std::ui
 }
 
 Result<void> StoreDriver::commit_temporary(Partial& partial, const MidstateList& proof) {
-  WAGGLE_ASSERT(partial.is_temporary() && proof.size == partial.layout().size());
+  WAGGLE_ASSERT(proof.size == partial.layout().size());
   const std::lock_guard commit_lock(partial.commit_mutex_);
   auto result = partial.seal();
-  if (result) result = place(partial.temporary_path_, proof);
+  if (result)
+    result = place(
+        partial.is_temporary() ? partial.temporary_path_ : partial.directory_ + partial_data_name,
+        proof);
   if (!result) return result;
   partial.set_phase(Partial::Phase::committed);
   partial.set_read_only();
+  if (!partial.is_temporary()) {
+    static_cast<void>(delete_partial_files(ops_, partial.directory_));
+    forget(partial);
+  }
   return ops_.sync_directory(paths_.blob_directory(proof.digest));
 }
 

@@ -101,7 +101,8 @@ class StoreDriver {
                                             Existing existing = Existing::refuse);
   /// A partial of one file, without a journal. close() and a restart delete it.
   [[nodiscard]] Result<PartialHandle> begin_temporary(const Digest& digest, std::uint64_t size);
-  /// commit() for such a partial, which becomes the blob that `proof` names.
+  /// commit() for such a partial, or for one under a stand-in digest. It becomes the blob that
+  /// `proof` names.
   Result<void> commit_temporary(Partial& partial, const MidstateList& proof);
   /// Makes the blob complete and durable: checks resumed chunks nobody has read yet, syncs the
   /// data, writes the sidecar, renames into blobs/, syncs the directories. Reads through the handle

@@ -55,8 +55,6 @@ struct ObjectSource {
   /// Is told every response, and every count of body bytes.
   std::function<void(const Result<UpstreamHead>&)> on_response;
   std::function<void(std::uint64_t)> on_bytes;
-  /// Is told the bytes that a read takes from a segment which only waits for its commit.
-  std::function<void(std::uint64_t)> on_hit;
   /// Is told the digest of each segment that this node has fetched.
   std::function<void(const Digest&)> on_segment;
 };
@@ -65,57 +63,46 @@ struct SourcedVersion {
   std::shared_ptr<const ObjectSource> source;
   std::shared_ptr<KnownVersion> known;
   Excerpt excerpt{};
+
+  /// Names this version of the object in the cluster.
+  [[nodiscard]] std::string name() const { return known->tag + source->identity; }
 };
 
-/// Makes the request for a range of a segment.
-using SegmentRequester = std::function<std::unique_ptr<UpstreamRequest>(const ByteRange&)>;
+/// A GET for a range of this version. It is not started yet.
+[[nodiscard]] std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object,
+                                                          const ByteRange& range);
+/// MirrorError::changed if the server has another version or none.
+[[nodiscard]] boost::system::error_code check_response(const Result<UpstreamHead>& head,
+                                                       const ObjectVersion& version,
+                                                       const ByteRange& range);
 
-/// Where a segment's swarm fetches it. @param requester  empty: straight from the server
-[[nodiscard]] std::shared_ptr<const content::Origin> segment_origin(
-    SourcedVersion object, std::uint64_t index, SegmentRequester requester = {});
-
-/// Retries failed requests briefly and throttled ones for longer, and resumes a body that breaks
-/// off. It never delivers a byte of another version. One read() at a time.
+/// Bytes for one client alone. Retries failed requests briefly and throttled ones for longer, and
+/// resumes a body that breaks off. It never delivers a byte of another version. One read() at a
+/// time.
 class RangeStream {
  public:
   /// @param started  null, or a request whose response to this range and version has begun
-  /// @param reader  see content::SegmentRequest; nullopt: the bytes are for one client alone
-  RangeStream(SourcedVersion object, const ByteRange& range, std::optional<std::uint64_t> reader,
+  RangeStream(SourcedVersion object, const ByteRange& range,
               std::unique_ptr<UpstreamRequest> started = nullptr);
 
   /// At least one byte; fails with MirrorError::changed if the server has another version or none.
   /// @pre !is_complete()
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer);
-  /// The same for a caller that counts the bytes. @param bytes_min  0: as
-  /// UpstreamRequest::read_some
-  boost::asio::awaitable<Result<std::size_t>> read_uncounted(MutableByteView buffer,
-                                                             std::size_t bytes_min);
-  /// Goes on at that offset of the object, with a new request unless it is the next one.
-  void seek(std::uint64_t offset);
-  /// True once the origin's controller has counted a request of the stream.
-  [[nodiscard]] bool has_asked() const { return has_asked_ || request_; }
-  /// See UpstreamRequest::unread.
-  [[nodiscard]] std::uint64_t unread() const { return request_ ? request_->unread() : 0; }
   /// From now on the first failure is final.
   void forbid_retries() { may_retry_ = false; }
   [[nodiscard]] bool is_complete() const { return rest_.first > rest_.last; }
   [[nodiscard]] const ByteRange& rest() const { return rest_; }
-  [[nodiscard]] std::optional<std::uint64_t> reader() const { return reader_; }
   void cancel();
-  /// For a shutdown, after which no read resumes.
-  void drop_request() { request_.reset(); }
 
  private:
   boost::asio::awaitable<boost::system::error_code> start();
 
   SourcedVersion object_;
   ByteRange rest_;
-  std::optional<std::uint64_t> reader_;
   std::unique_ptr<UpstreamRequest> request_;
   std::optional<Duration> retry_after_;
   bool is_throttled_ = false;  ///< the last response was 429 or 503
   bool may_retry_ = true;
-  bool has_asked_ = false;
   bool has_bytes_ = false;
   bool is_canceled_ = false;
 };

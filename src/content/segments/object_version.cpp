@@ -1,6 +1,7 @@
 // A description is text: the ETag, the time and one header on each line.
 #include "content/segments/object_version.hpp"
 
+#include "base/blob_layout.hpp"
 #include "base/text.hpp"
 #include "http/field_names.hpp"
 
@@ -158,6 +159,12 @@ ByteRange ObjectVersion::segment(std::uint64_t index) const {
   return {index * segment_bytes, std::min(size, (index + 1) * segment_bytes) - 1};
 }
 
+ByteRange ObjectVersion::chunks_around(const ByteRange& part) const {
+  const ByteRange whole = segment(part.first / segment_bytes);
+  const std::uint64_t chunk = BlobLayout(whole.size()).chunk_bytes();
+  return {part.first / chunk * chunk, std::min(whole.last, (part.last / chunk + 1) * chunk - 1)};
+}
+
 std::string ObjectVersion::tag() const {
   return sha256_of(as_bytes(std::to_string(size) + " " + etag)).hex().substr(0, 32);
 }
@@ -197,14 +204,18 @@ std::optional<SegmentRecord> SegmentRecord::last(const content::SharedLookups& l
   return SegmentRecord{{value->digest, value->size}, std::move(value->media_type)};
 }
 
-bool ReadPattern::is_bulk(const ByteRange& request, std::uint64_t object_size) {
-  const bool is_sequential = std::exchange(next_offset_, request.last + 1) == request.first;
-  return is_sequential || request.size() >= 2 * small_bytes || object_size <= segment_bytes;
+ReadPattern::Plan ReadPattern::add(const ByteRange& request, std::uint64_t object_size) {
+  const bool is_sole = running_.expired();
+  const std::shared_ptr<const void> running = is_sole ? std::make_shared<char>() : running_.lock();
+  running_ = running;
+  const std::uint64_t run = runs_.add(request.first, request.last + 1);
+  return {run > 0 || request.size() >= small_bytes || object_size <= segment_bytes,
+          is_sole ? run / ReadRuns::ahead_one_in : 0, running};
 }
 
-std::uint64_t ReadPattern::add_part(const ByteRange& part) {
+bool ReadPattern::add_part(const ByteRange& part) {
   if (read_bytes_.size() >= segments_max) read_bytes_.clear();
-  return read_bytes_[part.first / segment_bytes] += part.size();
+  return (read_bytes_[part.first / segment_bytes] += part.size()) >= small_bytes;
 }
 
 }  // namespace waggle::mirror

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/limits.hpp"
+#include "base/read_runs.hpp"
 #include "content/blob_writer.hpp"
 #include "content/shared_lookups.hpp"
 #include "http/range.hpp"
@@ -56,6 +57,8 @@ struct ObjectVersion {
   [[nodiscard]] bool has_strong_etag() const;
   /// @pre the segment begins inside the object
   [[nodiscard]] ByteRange segment(std::uint64_t index) const;
+  /// Widens a range within one segment to whole chunks of that segment.
+  [[nodiscard]] ByteRange chunks_around(const ByteRange& part) const;
   /// Tells the segments of this version from those of others.
   [[nodiscard]] std::string tag() const;
 
@@ -96,33 +99,29 @@ struct SegmentRecord {
                                                          std::string_view name);
 };
 
-/// What the node that fetched a segment answers to the nodes that wait for it.
-struct SegmentAnswer {
-  content::Piece piece;
-  std::string holder;  ///< content::BlobStore::holder_name()
-
-  [[nodiscard]] content::NamedBlob encode() const { return {piece.digest, piece.size, holder}; }
-  [[nodiscard]] static SegmentAnswer decode(const content::NamedBlob& value) {
-    return {{value.digest, value.size}, value.media_type};
-  }
-};
-
-/// Decides whether a read is worth a whole segment. Scattered small reads are not, which keeps the
-/// bytes fetched below ten times the bytes read.
+/// Decides whether a read is worth whole chunks, which are kept and shared, and how far it is read
+/// ahead.
 class ReadPattern {
  public:
   static constexpr std::uint64_t small_bytes = segment_bytes / 8;
 
-  /// Records a request. Returns true if all of its segments should be fetched.
-  bool is_bulk(const ByteRange& request, std::uint64_t object_size);
-  /// Records the part of a request that lies in one segment. Returns the sum of that segment's
-  /// parts; small_bytes of them are worth the segment.
-  std::uint64_t add_part(const ByteRange& part);
+  struct Plan {
+    bool is_bulk = false;  ///< all of its parts are worth their chunks
+    std::uint64_t ahead_bytes = 0;
+    std::shared_ptr<const void> running;  ///< the request counts as running while this lives
+  };
+
+  /// Records a request. Nothing is read ahead beside another: parallel requests do that themselves.
+  Plan add(const ByteRange& request, std::uint64_t object_size);
+  /// Records the part of a request that lies in one segment. Returns true once that segment's parts
+  /// add up to small_bytes, so scattered reads fetch under ten times their size.
+  bool add_part(const ByteRange& part);
 
  private:
   static constexpr std::size_t segments_max = 256;  ///< beyond this the counts start over
 
-  std::optional<std::uint64_t> next_offset_;
+  ReadRuns runs_;
+  std::weak_ptr<const void> running_;
   std::map<std::uint64_t, std::uint64_t> read_bytes_;
 };
 

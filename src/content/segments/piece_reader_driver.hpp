@@ -1,4 +1,4 @@
-// Reads one blob of an object from the cache or from its holders.
+// Reads one blob of an object from the cache or from its swarm.
 #pragma once
 
 #include "content/blob_reader_driver.hpp"
@@ -20,13 +20,14 @@ inline void note_part(content::ReadReport& report, const Result<BodyPart>& part)
 /// Opens its blob when it is created, so one that is not read yet reads ahead.
 class PieceReader final : public content::WrappingReader {
  public:
-  /// @param range  of the piece: what will be read
-  PieceReader(const boost::asio::any_io_executor& executor, content::BlobStore& store,
-              BlobOwner object, const content::Piece& piece, const ByteRange& range)
-      : size_(piece.size) {
+  /// @param store  a BlobStore or a ProvisionalBlob
+  /// @param range  of the blob: what will be read
+  PieceReader(const boost::asio::any_io_executor& executor, auto& store,
+              const content::BlobRef& blob, const ByteRange& range)
+      : size_(blob.size.value_or(0)) {
     std::optional<RangeSpec> spec;
-    if (range.size() < piece.size) spec = {RangeSpec::Kind::closed, range.first, range.last, 0};
-    inner_ = store.open(blob_of_holders(piece.digest, piece.size, std::move(object)), spec);
+    if (range.size() < size_) spec = {RangeSpec::Kind::closed, range.first, range.last, 0};
+    inner_ = store.open(blob, spec);
     is_cached_ = inner_->complete_file_descriptor().has_value();
     if (is_cached_) return;
     start<content::BlobInfo>(executor, inner_->open(content::no_deadline),
@@ -58,6 +59,9 @@ class PieceReader final : public content::WrappingReader {
     if (part) part->source = info->source;
     co_return part;
   }
+
+  /// True once the first bytes are here.
+  [[nodiscard]] bool has_begun() const { return is_cached_ || info_; }
 
  private:
   void opened(const Result<content::BlobInfo>& info) {

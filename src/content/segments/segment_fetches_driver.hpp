@@ -1,13 +1,14 @@
-// Fetches each segment of an object once for the cluster, and makes it an ordinary blob.
+// Finds the blobs of an object's segments, and names those that arrive in provisional swarms.
 #pragma once
 
-#include "base/rate_limit.hpp"
 #include "content/blob_writer.hpp"
+#include "content/provisional_blob_driver.hpp"
 #include "content/segments/object_source_driver.hpp"
+#include "content/segments/piece_reader_driver.hpp"
 #include "content/segments/read_ahead_quota.hpp"
 #include "content/segments/record_cache_driver.hpp"
 #include "content/segments/segment_copies.hpp"
-#include "content/segments/segment_fetch_driver.hpp"
+#include "content/segments/segment_origin_driver.hpp"
 #include "content/shared_lookups.hpp"
 #include "content/whole_writes_driver.hpp"
 
@@ -28,12 +29,23 @@ struct UploadedPiece {
   content::SegmentCopies::Lease lease;
 };
 
+/// A segment without a known blob, shared by its readers. It outlasts them until it is stored, or
+/// nothing more arrives.
+struct SegmentFetch {
+  SourcedVersion object;
+  std::uint64_t index = 0;
+  content::SegmentCopies::Lease lease;  ///< the object may be deleted before the commit
+  std::shared_ptr<content::ProvisionalBlob> blob;
+  std::unique_ptr<PieceReader> opener;  ///< keeps the swarm open until the client's reader comes
+  std::optional<content::Piece> piece;  ///< once it is stored
+  std::vector<std::function<void(bool)>> watchers;  ///< are told whether it was
+  bool is_ended = false;
+  bool was_idle = false;  ///< at the last sweep
+};
+
 /// All calls on the executor's thread.
 class SegmentFetches {
  public:
-  /// With so many fetches from origins, readers stop reading ahead.
-  static constexpr std::size_t busy_count = 48;
-
   /// All must outlive the object.
   struct Deps {
     content::BlobStore& store;
@@ -42,12 +54,10 @@ class SegmentFetches {
     content::RecordCache& records;
     content::SharedLookups& lookups;
     content::OriginControl& control;
-    std::shared_ptr<RateLimit> download_limit;
     content::SegmentCopies& copies;
   };
 
   SegmentFetches(boost::asio::any_io_executor executor, Deps deps);
-  ~SegmentFetches();
   SegmentFetches(const SegmentFetches&) = delete;
   SegmentFetches& operator=(const SegmentFetches&) = delete;
 
@@ -70,65 +80,40 @@ class SegmentFetches {
   /// This node's fetch of the segment, or null.
   [[nodiscard]] std::shared_ptr<SegmentFetch> running(const SourcedVersion& object,
                                                       std::uint64_t index) const;
-  /// Returns the running fetch, or starts one. It goes on without its readers.
-  /// @param stream  begins with the segment
-  /// @param is_retry  the holders have failed, so only a fetch that is still running counts
-  /// @param has_begun  the stream has its response, so the directory is not asked
-  std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object, std::uint64_t index,
-                                      bool is_retry, std::shared_ptr<RangeStream> stream,
-                                      bool has_begun = false);
-  /// Takes the segment if another node fetches it while the result has a watcher. May be null.
-  std::shared_ptr<SegmentFetch> listen(const SourcedVersion& object, std::uint64_t index);
-  /// A client waits for the segment, which is otherwise a prefetch.
-  void set_awaited(const SegmentFetch& fetch);
-  /// True if other nodes want a segment of this version that is under way.
-  [[nodiscard]] bool is_shared(const SourcedVersion& object) const;
+  /// Returns the running fetch, or a new one. Null if the store has no provisional blobs.
+  [[nodiscard]] std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object,
+                                                    std::uint64_t index);
+  /// Opens a range of the segment. @param reach  see segment_origin()
+  [[nodiscard]] std::unique_ptr<PieceReader> read(SegmentFetch& fetch, const SourcedVersion& object,
+                                                  BlobOwner owner, const ByteRange& range,
+                                                  std::uint64_t reach);
+  /// Hands a response that has begun to the swarm of its first segment.
+  void adopt(const SourcedVersion& object, ByteRange range,
+             std::unique_ptr<UpstreamRequest> response);
+  [[nodiscard]] const ParkedResponses& parked() const { return *parked_; }
 
   /// True if the last few objects that were opened at the source's server were small.
   [[nodiscard]] bool expects_small(const ObjectSource& source) const;
   void note_size(const ObjectSource& source, bool is_small);
 
-  /// For content::SegmentRequest::reader.
-  [[nodiscard]] std::uint64_t new_reader() { return ++readers_; }
-  /// As OriginControl::advise. Segments that other nodes are fetching take room too, so the node
-  /// that leads a read fetches all of it, and one concurrency limit governs it.
-  [[nodiscard]] content::OriginAdvice advise(const ObjectSource& source, std::uint64_t bytes,
-                                             bool is_prefetch) const;
   /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
   /// For all readers of this node, those of local buckets too.
   [[nodiscard]] ReadAheadQuota& read_ahead() { return read_ahead_; }
-  /// True while transfer.max_download holds this node back, so that no source could be faster.
-  [[nodiscard]] bool is_at_download_limit() const;
 
  private:
-  struct Flight;
-
-  boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
-  [[nodiscard]] std::shared_ptr<Flight> find(const SourcedVersion& object,
-                                             std::uint64_t index) const;
-  /// A listener that is not running yet.
-  [[nodiscard]] std::shared_ptr<Flight> prepare(const SourcedVersion& object, std::uint64_t index);
-  void launch(const std::shared_ptr<Flight>& flight);
-  /// True while there is nothing to do but to wait for the lookup or for the relay.
-  [[nodiscard]] bool must_wait(Flight& flight);
-  /// Returns true if the lookup has named the segment's holder.
-  bool take_answer(Flight& flight);
-  /// Names the blob that this node has stored, and ends the lookup.
-  void conclude(Flight& flight, const Result<content::Piece>& piece);
-  /// Returns true if a node is known to hold the segment.
-  bool take_holder(Flight& flight);
+  /// Names the blob if this node has stored one, and forgets the fetch.
+  void conclude(const std::shared_ptr<SegmentFetch>& fetch, const Result<Digest>& digest);
+  /// Ends the fetches that have no reader and make no progress, for as long as there are any.
+  void sweep_later();
   [[nodiscard]] content::BlobWriters& writers_of(const ObjectSource& source) const;
-  boost::asio::awaitable<Result<content::Piece>> download(std::shared_ptr<Flight> flight);
-  /// The same without the relay.
-  boost::asio::awaitable<Result<content::Piece>> write(std::shared_ptr<Flight> flight);
 
   boost::asio::any_io_executor executor_;
   Deps deps_;
-  std::map<std::string, std::shared_ptr<Flight>> flights_;  ///< by the name of the lookup
+  std::shared_ptr<ParkedResponses> parked_ = std::make_shared<ParkedResponses>(executor_);
+  std::map<std::string, std::shared_ptr<SegmentFetch>> fetches_;  ///< by version and index
+  boost::asio::steady_timer sweep_{executor_};
   content::WholeWrites writes_{executor_, deps_.store};
-  std::size_t fetching_ = 0;
-  std::uint64_t readers_ = 0;
   ReadAheadQuota read_ahead_;
   TimePoint full_until_{};
   std::map<std::string, unsigned> small_runs_;  ///< by server: small objects in a row

@@ -101,11 +101,12 @@ class PiecesBody final : public content::BlobReader {
 
   void open_slot(Slot& slot) {
     locate_(slot.piece);
-    slot.reader = std::make_unique<PieceReader>(executor_, store_,
-                                                BlobOwner{.protocol = report_.label().protocol,
-                                                          .name = report_.label().name,
-                                                          .is_prefetch = is_prefetch_},
-                                                slot.piece, rest_of(slot));
+    const BlobOwner owner{.protocol = report_.label().protocol,
+                          .name = report_.label().name,
+                          .is_prefetch = is_prefetch_};
+    slot.reader = std::make_unique<PieceReader>(
+        executor_, store_, blob_of_holders(slot.piece.digest, slot.piece.size, owner),
+        rest_of(slot));
   }
 
   content::BlobStore& store_;
@@ -148,9 +149,6 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
     settings_.on_bytes(label->protocol, content::Source::upstream, bytes);
     if (const auto observer = settings_.observer.lock()) observer->upstream_bytes(*label, bytes);
   };
-  shared->on_hit = [this, label](std::uint64_t bytes) {
-    settings_.on_bytes(label->protocol, content::Source::local, bytes);
-  };
   shared->on_segment = [this, label](const Digest& digest) {
     if (const auto observer = settings_.observer.lock()) observer->part_stored(*label, digest);
   };
@@ -174,9 +172,7 @@ asio::awaitable<void> SharedObjects::unpack(SourcedVersion object) {
 }
 
 bool SharedObjects::is_kept(const SourcedVersion& object) const {
-  return is_shared() &&
-         (refuted_.empty() ||
-          std::ranges::count(refuted_, object.known->tag + object.source->identity) == 0);
+  return is_shared() && (refuted_.empty() || std::ranges::count(refuted_, object.name()) == 0);
 }
 
 std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& object,
@@ -201,7 +197,7 @@ std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& o
 std::unique_ptr<content::BlobReader> SharedObjects::read_segments(const SourcedVersion& object,
                                                                   const ByteRange& range,
                                                                   PieceListener on_piece) {
-  const std::string version = object.known->tag + object.source->identity;
+  const std::string version = object.name();
   auto on_change = [this, version, read = SourcedVersion{object.source, object.known},
                     counted = readers_](bool is_refuted) {
     versions_.refute(read);

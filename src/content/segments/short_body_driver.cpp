@@ -38,7 +38,7 @@ boost::asio::awaitable<void> ShortBody::find_bytes() {
   const bool is_held = co_await deps_.fetches.locate(object_, range_.first / segment_bytes);
   if (is_held || !tail || is_canceled_ || !deps_.records.keeps_bytes(*object_.source)) co_return;
   report_.needs_network();
-  stream_ = std::make_unique<RangeStream>(object_, *tail, std::nullopt);
+  stream_ = std::make_unique<RangeStream>(object_, *tail);
   stream_->forbid_retries();
   const auto fetched = co_await ObjectRecords::download(stream_.get());
   stream_.reset();

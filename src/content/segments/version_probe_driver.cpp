@@ -1,4 +1,4 @@
-// The opening GET is for a segment, or for a short range that may turn out to be a tail.
+// The opening GET is for chunks of a segment, or for a short range that may turn out to be a tail.
 #include "content/segments/version_probe_driver.hpp"
 
 #include "base/backoff.hpp"
@@ -89,9 +89,14 @@ std::optional<VersionProbe::Opening> VersionProbe::choose_opening(const ReadInte
     return range ? std::optional(Opening{*range, false}) : std::nullopt;
   }
   if (wanted.kind == RangeSpec::Kind::suffix || !deps_.fetches->has_room()) return std::nullopt;
-  if (intent.wants_checksums && deps_.fetches->expects_small(*source_))
+  const bool is_whole = source_->always_shares || wanted.kind == RangeSpec::Kind::open;
+  if (is_whole && index == 0 && intent.wants_checksums && deps_.fetches->expects_small(*source_))
     return Opening{RangeSpec{}, true};
-  return Opening{closed_range(index * segment_bytes, (index + 1) * segment_bytes - 1), true};
+  const ObjectVersion longest{.size = (index + 1) * segment_bytes};
+  const ByteRange chunks =
+      is_whole ? longest.segment(index)
+               : longest.chunks_around({wanted.first, std::min(wanted.last, longest.size - 1)});
+  return Opening{closed_range(chunks.first, chunks.last), true};
 }
 
 std::unique_ptr<UpstreamRequest> VersionProbe::make_request() {
@@ -99,13 +104,11 @@ std::unique_ptr<UpstreamRequest> VersionProbe::make_request() {
   if (!source_->is_s3) range = closed_range(0, 0);
   if (opening_) range = opening_->range;
   const bool is_segment = opening_ && opening_->is_segment;
-  reader_ = is_segment ? deps_.fetches->new_reader() : 0;
   // The permit for a small object would take longer than its bytes.
   const bool is_direct = !is_segment || deps_.fetches->expects_small(*source_);
   std::uint64_t bytes = range ? 1 : 0;
   if (opening_) bytes = is_direct ? ObjectRecords::tail_bytes_max : segment_bytes;
-  return source_->control->govern({source_->server, reader_, bytes, is_direct},
-                                  source_->request(range, {}));
+  return source_->control->govern({source_->server, bytes, is_direct}, source_->request(range, {}));
 }
 
 boost::asio::awaitable<Resolution> VersionProbe::run() {
@@ -164,13 +167,10 @@ boost::asio::awaitable<void> VersionProbe::take_body(Resolution* resolution) {
   const bool is_small = size <= ObjectRecords::tail_bytes_max;
   if (opening.is_segment) deps_.fetches->note_size(*source_, is_small);
   if (opening.is_segment && !(is_small && deps_.records->keeps_bytes(*source_))) {
-    const std::uint64_t index = range.first / segment_bytes;
-    auto stream = std::make_unique<RangeStream>(object, object.known->version.segment(index),
-                                                reader_, std::move(request_));
-    static_cast<void>(deps_.fetches->fetch(object, index, false, std::move(stream), true));
+    deps_.fetches->adopt(object, range, std::move(request_));
     co_return;
   }
-  stream_ = std::make_unique<RangeStream>(object, range, std::nullopt, std::move(request_));
+  stream_ = std::make_unique<RangeStream>(object, range, std::move(request_));
   const auto excerpt = co_await ObjectRecords::download(stream_.get());
   stream_.reset();
   if (excerpt) resolution->excerpt = *excerpt;

@@ -59,7 +59,6 @@ class VersionProbe {
   std::shared_ptr<const ObjectSource> source_;
   std::shared_ptr<KnownVersion> before_;
   std::optional<Opening> opening_;
-  std::uint64_t reader_ = 0;
   TimePoint sent_at_{};
   std::unique_ptr<UpstreamRequest> request_;
   std::unique_ptr<RangeStream> stream_;

@@ -1,9 +1,11 @@
 // From a request to its answer.
 #include "mirror/huggingface/hub_handler_driver.hpp"
 
+#include "base/blob_layout.hpp"
 #include "base/files/json_text.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "base/read_runs.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_proxy_driver.hpp"
 #include "mirror/huggingface/hub_text.hpp"
@@ -209,10 +211,16 @@ class HubExchange final : private BlobAnswer {
       return store_.pass_through(hub_.origin_of(route_, caller_), content::Protocol::huggingface,
                                  spec);
     content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
-    blob.policy.follow_range(spec, lazy_range_bytes_max);
+    const bool is_slice = range && !ReadRuns::is_nearly_all(range->size(), file_.size);
+    blob.policy.follow_range(spec, is_slice ? limits::blob_bytes_max : lazy_range_bytes_max);
     const bool reads_footer = blob.policy.lazy && file_.size > kept_footer_file_bytes_max &&
                               range->first >= file_.size - limits::MiB;
-    if (reads_footer && !store_.known(blob.digest) && !store_.still_serves(blob.digest))
+    // The first chunk of such a file is many times as long as its header.
+    const bool reads_header =
+        blob.policy.lazy && range->last < limits::MiB / 2 &&
+        BlobLayout(std::min(file_.size, limits::blob_bytes_max)).chunk_bytes() > limits::MiB;
+    if ((reads_footer || reads_header) && !store_.known(blob.digest) &&
+        !store_.still_serves(blob.digest))
       return store_.pass_through(blob.origin, blob.policy.protocol, spec);
     return store_.open(blob, spec);
   }

@@ -11,7 +11,7 @@
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
-#include "node/blobs/provisional_reader_driver.hpp"
+#include "node/blobs/provisional_swarm_driver.hpp"
 #include "node/segments/small_copies_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
@@ -35,9 +35,6 @@ constexpr unsigned streams_per_read_max = 4;
 constexpr Duration stream_wait_max = std::chrono::seconds(60);
 /// Well below the 10 s that huggingface_hub waits for the next byte.
 constexpr Duration trickle_interval_max = std::chrono::seconds(2);
-
-/// Further segments are shared only when they are complete.
-constexpr std::size_t provisional_swarms_max = limits::swarms_max / 4;
 
 constexpr std::string_view paused_cause = "this node is paused";
 
@@ -309,22 +306,13 @@ void ContentDriver::expect_copy(const content::BlobRef& blob) {
 }
 
 std::shared_ptr<content::ProvisionalBlob> ContentDriver::open_provisional(
-    const content::BlobRef& blob) {
-  const auto server = blob.origin->id();
-  // A blob of one chunk is verified by its digest alone.
-  if (!deps_.relays || !server || blob.size < limits::single_chunk_below ||
-      deps_.distributor.gossip().live().size() < 2)
-    return nullptr;
-  const transfer::SwarmKey key{blob.digest,
-                               transfer::with_mode(*server, transfer::SwarmMode::provisional)};
-  if (key.origin.size() > limits::origin_bytes_max ||
-      deps_.distributor.exchange().find(key.tag()) || provisional_.size() >= provisional_swarms_max)
-    return nullptr;
-  const auto swarm = join_swarm(blob, key.origin);
-  if (!swarm) return nullptr;
-  expect_copy(blob);
-  const ProvisionalReader::Deps deps{reader_deps(), deps_.distributor, deps_.gate, provisional_};
-  return std::make_shared<ProvisionalReader>(deps, *swarm, blob);
+    const content::Callback<Digest>& on_end) {
+  const auto join = [this](const content::BlobRef& blob, const std::string& origin) {
+    return join_swarm(blob, origin);
+  };
+  return std::make_shared<ProvisionalSwarm>(
+      ProvisionalSwarm::Deps{reader_deps(), deps_.distributor, deps_.gate, provisional_, join},
+      on_end);
 }
 
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
@@ -466,10 +454,14 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     const Duration interval = std::min<Duration>(first_byte_ / 4, trickle_interval_max);
     trickle = std::make_unique<Trickle>(strand_, deps_.payload, deps_.metrics, blob, interval);
   }
+  content::BlobRef read = blob;
+  const bool needs_proof = (lazy_reads_from_upstream_ || withholds) && !blob.policy.can_fall_back;
+  // A long range would come twice if it were passed through.
+  if (needs_proof && blob.policy.sparse && range && !range->is_within(limits::extent_bytes))
+    read.policy.lazy = read.policy.sparse = false;
   Reader reader =
-      std::make_unique<SwarmReader>(reader_deps(), *swarm, blob, range, std::move(trickle));
-  if (!blob.policy.lazy || blob.policy.can_fall_back || !(lazy_reads_from_upstream_ || withholds))
-    return reader;
+      std::make_unique<SwarmReader>(reader_deps(), *swarm, read, range, std::move(trickle));
+  if (!read.policy.lazy || !needs_proof) return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
   const char* cause = withholds ? "transfer.early_bytes is own" : "mirror.lazy_reads is upstream";
   return open_direct(blob, range, cause, std::move(reader));
@@ -496,7 +488,8 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     // With the size, the first request can be for the reader's range. Only the Hub vouches for it:
     // any client's manifest may have named a layer's.
     const bool has_size =
-        blob.policy.sparse && blob.policy.protocol == content::Protocol::huggingface;
+        transfer::is_provisional(origin_id) ||
+        (blob.policy.sparse && blob.policy.protocol == content::Protocol::huggingface);
     swarm =
         deps_.distributor.open(now, {blob.digest, origin_id}, has_size ? blob.size : std::nullopt);
     if (!swarm) return;
@@ -545,7 +538,7 @@ void ContentDriver::swarm_proven(SwarmId swarm) {
   swarms_.set_proven(swarm);
 }
 
-// Only the reader knows whose the bytes are.
+// Only the owner knows whose the bytes are.
 bool ContentDriver::swarm_named(SwarmId swarm, const Digest& digest) {
   const auto found = provisional_.find(swarm);
   if (found != provisional_.end()) found->second->named(digest);
@@ -554,7 +547,7 @@ bool ContentDriver::swarm_named(SwarmId swarm, const Digest& digest) {
 
 void ContentDriver::swarm_committed(SwarmId swarm) {
   if (const auto found = provisional_.find(swarm); found != provisional_.end())
-    found->second->ended(true);
+    found->second->committed();
 }
 
 void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
@@ -565,7 +558,7 @@ void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
   deps_.gate.swarm_ended(swarm);
   if (const auto found = provisional_.find(swarm); found != provisional_.end())
-    found->second->ended(false);
+    found->second->failed(reader_error_of(error));
   // After this error the reader of a transient swarm continues from another source.
   if (streams_.memory().remove(swarm)) error = transfer::SwarmError::store_failed;
   if (error == transfer::SwarmError::bad_upstream) {

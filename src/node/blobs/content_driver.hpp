@@ -30,7 +30,7 @@
 namespace waggle::node {
 
 class Activity;
-class ProvisionalReader;
+class ProvisionalSwarm;
 class SmallCopies;
 
 [[nodiscard]] content::Source source_of(transfer::ChunkSource source);
@@ -52,7 +52,6 @@ struct ContentDeps {
   std::optional<Duration> containerd_keeps_after{};
   bool is_own_only = false;                      ///< transfer.early_bytes is `own`
   std::function<SmallCopies&()> small_copies{};  ///< they are made later than the driver
-  bool relays = true;                            ///< transfer.relay
 };
 
 /// All calls on the strand.
@@ -81,7 +80,7 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
   [[nodiscard]] std::shared_ptr<content::ProvisionalBlob> open_provisional(
-      const content::BlobRef& blob) override;
+      const content::Callback<Digest>& on_end) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> pass_through(
       std::shared_ptr<const content::Origin> origin, content::Protocol protocol,
       const std::optional<mirror::RangeSpec>& range) override;
@@ -161,7 +160,7 @@ class ContentDriver final : public content::BlobStore {
   Duration first_byte_;            ///< mirror.first_byte
   ReadActivity activity_;
   SwarmTable swarms_;
-  std::map<SwarmId, ProvisionalReader*> provisional_;
+  std::map<SwarmId, ProvisionalSwarm*> provisional_;
   std::map<Digest, std::string> places_;
   StreamQueue streams_;
   std::optional<SwarmId> bench_swarm_;  ///< of the latest `waggle bench net`

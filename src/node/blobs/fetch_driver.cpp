@@ -199,7 +199,7 @@ void FetchDriver::cancel(const transfer::CancelFetch& command) {
   }
   if (command.is_read) return;
   const auto found = fetches_.find(id);
-  if (found == fetches_.end()) return segments_.cancel(id);
+  if (found == fetches_.end()) return;
   found->second->canceled = true;
   if (found->second->request) found->second->request->cancel();
   found->second->wake.cancel();
@@ -414,6 +414,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   }
   const std::uint64_t length = std::max<std::uint64_t>(1, command.length);
   const mirror::ByteRange asked{command.offset, command.offset + length - 1};
+  const bool is_continued = fetch->target.origin->has_response_at(asked.first);
   const auto started = co_await begin_response(fetch, asked);
   if (!started) co_return end_of_error(*fetch, started.error());
   // An empty blob has no first byte: that range cannot be satisfied, and the answer says why.
@@ -430,6 +431,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   head.status = started->status;
   head.whole = fetch->whole = body->whole;
   head.total_size = body->total;
+  head.is_continued = is_continued;
   head.logged_in = fetch->logged_in = started->logged_in;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     exchange.fetch_head(now, command.fetch, head);

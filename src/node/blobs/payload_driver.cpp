@@ -287,7 +287,7 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
                  midstates = command.midstates]() -> std::optional<cache::FileStamp> {
     if (!partial) return std::nullopt;
     const auto committed =
-        partial->is_temporary()
+        partial->is_temporary() || digest != partial->digest()
             ? store.commit_temporary(*partial, {digest, partial->layout().size(), midstates})
             : store.commit(partial, midstates);
     return committed ? std::optional(stamp_of(partial->fd())) : std::nullopt;

@@ -7,6 +7,7 @@
 #include "content/blob_reader.hpp"
 #include "http/range.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -37,6 +38,9 @@ class SwarmProgress {
   [[nodiscard]] const Bitfield& present() const { return present_; }
   /// Where the chunk with this byte came from. @pre offset < layout()->size()
   [[nodiscard]] content::Source source_at(std::uint64_t offset) const;
+  [[nodiscard]] bool is_all_from_peers() const {
+    return std::ranges::count(sources_, content::Source::peer) == std::ssize(sources_);
+  }
   /// Empty once the first chunk is present.
   [[nodiscard]] ByteView head() const { return head_; }
   /// The whole blob matches its digest.

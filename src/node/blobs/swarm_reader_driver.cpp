@@ -3,6 +3,7 @@
 
 #include "base/io/page_cache_driver.hpp"
 #include "base/limits.hpp"
+#include "base/read_runs.hpp"
 #include "http/error.hpp"
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace waggle::node {
 
 using mirror::MirrorError;
 
-/// The longest footer: so many bytes, or one byte in so many of a large file.
+/// A file counts as large if it is so many times as long as a footer.
 constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
 /// A client at ReadCursor's reserve gets a byte after half of its patience, within these bounds.
 constexpr Duration reserve_interval_min = std::chrono::milliseconds(50);
@@ -29,25 +30,33 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()),
       needs_copy_(blob.policy.needs_copy),
+      is_ahead_(blob.policy.is_ahead),
       is_segment_(blob.origin && blob.origin->is_part()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     if (blob.policy.prefetches) exchange.prefetch_when_idle(swarm_);
     if (range && !blob.policy.lazy && !is_segment_) exchange.expect_ranges(swarm_);
-    exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end);
+    if (is_segment_) {
+      exchange.set_read_ahead(swarm_, transfer::ReadAhead::none);
+    } else if (blob.policy.protocol == content::Protocol::huggingface) {
+      exchange.set_read_ahead(swarm_, transfer::ReadAhead::frugal);
+    }
+    exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end,
+                        blob.policy.is_ahead);
     if (blob.policy.is_prefetch) exchange.set_prefetch(swarm_, id_, true);
   });
 }
 
-void SwarmReader::set_prefetch(bool is_prefetch) {
-  deps_.input([&](TimePoint, transfer::Exchange& exchange) {
-    exchange.set_prefetch(swarm_, id_, is_prefetch);
+void SwarmReader::client_arrived() {
+  if (!std::exchange(is_ahead_, false)) return;
+  deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
+    exchange.set_ahead(now, swarm_, id_, false);
   });
 }
 
-// The range with the blob's last byte waits for the proof, unless it is a footer. Since the client
-// may then read all the rest, the range that leaves no chunk unread waits too.
+// The range with the blob's last byte waits for the proof, unless it is a footer or the last slice.
+// Since the client may then read all the rest, the range that leaves no chunk unread waits too.
 std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec) {
   const SwarmProgress& progress = *deps_.swarms.find(swarm_);
   // A reader that needs the proof needs all of the blob.
@@ -68,9 +77,12 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   if (*size > footer_one_in * footer_bytes)
     deps_.swarms.add_requested(swarm_, {*size - footer_bytes, *size - 1}, *size);
   const double requested = deps_.swarms.add_requested(swarm_, *range, *size);
-  const bool is_footer = is_sparse && requested < 0.5 &&
-                         range->size() <= std::max(footer_bytes, *size / footer_one_in);
-  if (end == *size && !is_footer) return 0;
+  const auto requested_bytes = static_cast<std::uint64_t>(requested * static_cast<double>(*size));
+  const bool is_slice = is_sparse && !ReadRuns::is_nearly_all(requested_bytes, *size);
+  // A small file costs little, so only its footer is spared.
+  const bool is_spared =
+      *size >= footer_one_in * footer_bytes || (requested < 0.5 && range->size() <= footer_bytes);
+  if (end == *size && !(is_slice && is_spared)) return 0;
   if (requested < 1) {
     if (is_sparse) cursor_.hold_from(*size);
     return is_sparse ? end : 0;

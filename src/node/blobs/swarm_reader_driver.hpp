@@ -44,9 +44,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   [[nodiscard]] std::string refused() const override;
   [[nodiscard]] boost::system::error_code upstream_error() const override;
   [[nodiscard]] bool is_at_download_limit() const override;
-  void set_prefetch(bool is_prefetch) override;
-  /// Keeps the descriptor of the last part open.
-  [[nodiscard]] const cache::PartialHandle& file() const { return located_; }
+  void client_arrived() override;
 
  private:
   // SwarmListener
@@ -80,6 +78,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   ReadCursor cursor_;
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
   bool needs_copy_;
+  bool is_ahead_;
   bool is_segment_;  ///< its caller must not complete discarded bytes from another source
   std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;

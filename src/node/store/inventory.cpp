@@ -135,6 +135,8 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   if (transfer::is_transient(create.key)) return true;
   const auto& [digest, origin] = create.key;
   const cache::CopyKey own{digest, origin};
+  if (create.is_first_copy && expected_kind(digest) == cache::CopyKind::duplicate_segment)
+    expect_kind(digest, cache::CopyKind::segment);
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
   const std::uint64_t missing =
       create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);

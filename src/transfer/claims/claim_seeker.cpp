@@ -122,6 +122,7 @@ void ClaimSeeker::send_want(TimePoint now) {
   }
   message.received = received_;
   message.banned = state_.banned;
+  message.is_partial = state_.is_partial;
   send_all(message);
   for (const NodeId& silent : passed_over_) send(silent, message);
   const std::size_t round = is_brisk_ ? wants_sent_ : tuning_.want_intervals.size();
@@ -267,11 +268,13 @@ void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& bod
     if (news->size && !state_.size) state_.size = news->size;
     if (news->request == want_request_) note_answer(now, from);
     const auto slow = news->wanters.end() - static_cast<std::ptrdiff_t>(news->slow);
+    const auto partial = slow - static_cast<std::ptrdiff_t>(news->partial);
     outputs_.push_back(ClaimsEvent(SwarmNews{tag_,
                                              news->size,
-                                             {news->wanters.begin(), slow},
+                                             {news->wanters.begin(), partial},
                                              {slow, news->wanters.end()},
-                                             news->holders}));
+                                             news->holders,
+                                             {partial, slow}}));
   } else if (const auto* grant = std::get_if<GrantMessage>(&body)) {
     handle_grant(now, from, *grant);
   } else if (const auto* vote = std::get_if<VoteMessage>(&body)) {

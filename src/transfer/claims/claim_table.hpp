@@ -85,6 +85,8 @@ class ClaimTable {
   [[nodiscard]] std::size_t counted_entries() const { return counted_entries_; }
   [[nodiscard]] std::int64_t recount();
   [[nodiscard]] std::uint64_t takeovers() const { return claims_.takeovers(); }
+  /// @pre the node is one of wanters()
+  [[nodiscard]] bool is_partial(const NodeId& node) const { return wanters_.at(node).is_partial; }
   void check_invariants() const;
 
  private:

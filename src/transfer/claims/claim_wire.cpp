@@ -146,11 +146,15 @@ struct ClaimEncoder {
     return out.array(fields + 2).uint(static_cast<std::uint64_t>(kind)).bin(tag.bytes);
   }
   void operator()(const WantMessage& m) {
-    head(ClaimKind::want, 9).uint(m.request).uint(m.incarnation).uint(m.upstream_bytes);
+    head(ClaimKind::want, m.is_partial ? 10 : 9)
+        .uint(m.request)
+        .uint(m.incarnation)
+        .uint(m.upstream_bytes);
     put_size(out, m.size);
     out.uint(m.done.first()).bin(m.done.bits().none() ? Bytes{} : m.done.bits().to_wire());
     put_claims(out, m.claims);
     out.uint(m.received).uint(m.banned);
+    if (m.is_partial) out.boolean(true);
   }
   void operator()(const ClaimMessage& m) {
     const std::size_t flags = m.link_full ? 2 : std::size_t{m.logged_in};
@@ -186,11 +190,12 @@ struct ClaimEncoder {
     head(ClaimKind::unwant, 2).uint(m.incarnation).boolean(m.completed);
   }
   void operator()(const NewsMessage& m) {
-    head(ClaimKind::news, 5).uint(m.request);
+    head(ClaimKind::news, m.partial > 0 ? 6 : 5).uint(m.request);
     put_size(out, m.size);
     put_names(out, m.wanters);
     put_nodes(out, m.holders);
     out.uint(m.slow);
+    if (m.partial > 0) out.uint(m.partial);
   }
   void operator()(const GrantMessage& m) {
     head(ClaimKind::grant, 2).uint(m.request);
@@ -259,6 +264,7 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
       m.claims = get_items<ExtentClaim>(in, get_claim);
       m.received = in.uint();
       m.banned = static_cast<HopName>(in.uint(UINT32_MAX));
+      m.is_partial = in.remaining() > 0 && in.boolean();
       return m;
     }
     case ClaimKind::claim:
@@ -296,6 +302,8 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
       NewsMessage m{in.uint(), get_wanted_size(in), get_names(in, news_wanters_max),
                     get_nodes(in, news_holders_max)};
       m.slow = static_cast<std::uint32_t>(in.uint(m.wanters.size()));
+      if (in.remaining() > 0)
+        m.partial = static_cast<std::uint32_t>(in.uint(m.wanters.size() - m.slow));
       return m;
     }
     case ClaimKind::grant: {

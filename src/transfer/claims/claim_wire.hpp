@@ -53,6 +53,7 @@ struct WantMessage {
   std::vector<ExtentClaim> claims;  ///< what it is fetching: rebuilds a new registrar's table
   std::uint64_t received = 0;       ///< bytes of the blob that have come to it, from anywhere
   HopName banned = 0;               ///< whom it banned last; 0: nobody
+  bool is_partial = false;          ///< see WantState; sent only if true
 };
 struct ClaimMessage {
   std::uint64_t request = 0;  ///< repeated by retries
@@ -100,7 +101,8 @@ struct NewsMessage {
   std::optional<std::uint64_t> size;
   std::vector<HopName> wanters;
   std::vector<NodeId> holders;
-  std::uint32_t slow = 0;  ///< so many of `wanters`, the last ones, get the blob slowly
+  std::uint32_t slow = 0;     ///< so many of `wanters`, the last ones, get the blob slowly
+  std::uint32_t partial = 0;  ///< so many before those are partial; sent only if not 0
 };
 struct GrantMessage {
   std::uint64_t request = 0;

@@ -116,6 +116,11 @@ void Claims::Impl::send(const NodeId& to, const SwarmTag& tag, ClaimBody body) {
 
 void Claims::Impl::transmit(const NodeId& to, const SwarmTag& tag, ClaimBody body) {
   ++sent;
+  // An older node would drop a message with these fields.
+  if (auto* want = std::get_if<WantMessage>(&body))
+    want->is_partial = want->is_partial && config.knows_ranges(to);
+  if (auto* news = std::get_if<NewsMessage>(&body); news != nullptr && !config.knows_ranges(to))
+    news->partial = 0;
   Bytes payload = encode_claim({tag, std::move(body)});
   WAGGLE_ASSERT(payload.size() <= config.payload_bytes_max);
   events.push_back(ClaimsSend{to, std::move(payload)});
@@ -216,7 +221,10 @@ void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& ta
     const auto end = told + static_cast<std::ptrdiff_t>(std::min(left, news_wanters_max));
     const auto slow =
         std::partition(told, end, [&](const NodeId& node) { return !table.is_slow(now, node); });
+    const auto partial =
+        std::partition(told, slow, [&](const NodeId& node) { return !table.is_partial(node); });
     news.slow = static_cast<std::uint32_t>(end - slow);
+    news.partial = static_cast<std::uint32_t>(slow - partial);
     news.wanters.clear();
     std::transform(told, end, std::back_inserter(news.wanters), hop_name);
     send(to, tag, news);

@@ -16,6 +16,7 @@
 #include "transfer/relay/hop_name.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -43,6 +44,8 @@ struct ClaimsConfig {
   std::uint32_t in_flight_per_host = 64;  ///< permits for the whole cluster
   ClaimsTuning tuning{};
   HostPermitTuning permit_tuning{};
+  /// See ClusterView::knows_ranges.
+  std::function<bool(const NodeId&)> knows_ranges = [](const NodeId&) { return true; };
 };
 
 struct ClaimsSend {
@@ -69,6 +72,7 @@ struct SwarmNews {
   std::vector<HopName> wanters;  ///< others: all of them in turn for a claimant, some for the rest
   std::vector<HopName> slow;     ///< others that get the blob slowly: not in `wanters`
   std::vector<NodeId> holders;   ///< nodes that said they completed it, at most 16
+  std::vector<HopName> partial{};  ///< see WantState::is_partial: not in `wanters`
 };
 /// Nobody of the trio answered for 2 s, nor of the next three: the caller fetches without a claim
 /// (liveness beats egress).
@@ -97,6 +101,8 @@ struct WantState {
       false;           ///< every holder tried has rejected, is banned or made no progress for 1 s
   HopName banned = 0;  ///< whom this node banned last; 0: nobody
   bool logged_in = false;  ///< to the registry, for this blob
+  /// It wants only the ranges that it names to the other wanters, so its rate means nothing.
+  bool is_partial = false;
 };
 
 /// Contract as of every core: drain poll_event, re-read poll_timeout after each input.
@@ -140,8 +146,8 @@ class Claims {
   void extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
   /// Gives a claim back: upstream failed, or no reader is left.
   void release(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
-  /// Holds the extent without a vote, because a lease has chosen this node. The registrars then
-  /// tell it all wanters.
+  /// Holds the extent without a vote, because its response has already begun. The registrars then
+  /// tell this node all wanters.
   void assume(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
   /// Asks the origin's registrars for a permit; holds_permit() shows when it is granted.
   void ask_permit(TimePoint now, const std::string& origin, const PermitId& permit);

@@ -36,7 +36,12 @@ std::vector<NodeId> WanterTable::record_want(TimePoint now, const NodeId& node,
   Wanter& wanter = wanters_.at(node);
   wanter.upstream_bytes = std::max(wanter.upstream_bytes, message.upstream_bytes);
   wanter.done = message.done;
-  if (measure(now, wanter.download, message.received, fetched)) update_slow_rate(now);
+  wanter.is_partial = message.is_partial;
+  if (wanter.is_partial) {
+    wanter.download = {};
+  } else if (measure(now, wanter.download, message.received, fetched)) {
+    update_slow_rate(now);
+  }
   holders_.erase(node);
   return accuse(wanter, message.banned);
 }
@@ -176,10 +181,12 @@ bool WanterTable::measure(TimePoint now, Download& download, std::uint64_t recei
 void WanterTable::update_slow_rate(TimePoint now) {
   if (now - slow_rate_at_ < tuning_.rate_window) return;
   std::vector<double> rates;
+  std::size_t whole = 0;
   for (const auto& [node, wanter] : wanters_) {
     if (wanter.download.rate) rates.push_back(*wanter.download.rate);
+    if (!wanter.is_partial) ++whole;
   }
-  if (rates.size() < tuning_.rates_min || 2 * rates.size() < wanters_.size()) return;
+  if (rates.size() < tuning_.rates_min || 2 * rates.size() < whole) return;
   slow_rate_at_ = now;
   slow_rate_ = tuning_.slow_rate_share * median(std::move(rates));
 }

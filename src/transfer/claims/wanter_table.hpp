@@ -45,6 +45,7 @@ class WanterTable {
     std::uint64_t upstream_bytes = 0;  ///< taken from the blob's host, for any blob
     std::uint32_t lost_claims = 0;     ///< claims that expired or were revoked
     bool logged_in = false;
+    bool is_partial = false;  ///< it has no `download`
     Download download;
     HopName accuses = 0;  ///< the node that it banned last
     bool is_accused = false;

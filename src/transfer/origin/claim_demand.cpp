@@ -56,10 +56,12 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   const bool is_small = blob_.layout().chunk_count() == 1;
   if (!held_.has_want() && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
+  const bool is_finished_segment = blob_.is_provisional() && blob_.size() && blob_.have().all();
   WantState state{.upstream_bytes = origins_.bytes(blob_.server()),
                   .demand = extents,
                   .holders_failed = sources_.have_holders_failed(now),
-                  .logged_in = upstream_.is_logged_in()};
+                  .logged_in = upstream_.is_logged_in(),
+                  .is_partial = readers_.are_partial() || is_finished_segment};
   if (!blob_.is_recovering()) {  // without a size there is only one claim, for the whole blob
     state.size = blob_.size();
     state.extents_done = blob_.extents_done();

@@ -71,19 +71,47 @@ void ExtentFetcher::revoked(TimePoint now, ExtentIndex extent) {
   work_.claims_changed();
 }
 
+void ExtentFetcher::feed(TimePoint now, ChunkRun chunks) {
+  feed_ = chunks;
+  if (!readers_.are_partial()) held_.assume(now, ExtentIndex{0});
+  work_.claims_changed();
+}
+
 // As a bypass, the fetch relays only what is not on its way from another node.
-void ExtentFetcher::continue_feed(TimePoint now) {
-  if (!blob_.is_file_open() || !std::exchange(is_feed_due_, false)) return;
-  const auto first = blob_.have().find(false);
-  if (!first) return;
-  held_.assume(now, ExtentIndex{0});
-  requests_.start(now, FetchKind::bypass, ExtentIndex{0},
-                  {static_cast<std::uint32_t>(*first), blob_.layout().chunk_count()});
+void ExtentFetcher::start_feed(TimePoint now) {
+  if (!feed_ || !blob_.is_file_open()) return;
+  requests_.start(now, FetchKind::bypass, ExtentIndex{0}, *feed_, std::nullopt, 0,
+                  {.is_fed = true});
+  feed_.reset();
+}
+
+// A client that sends ranges in parallel has sent the adjacent ones by the time of the first
+// answer.
+void ExtentFetcher::take_wanted_extents(TimePoint now) {
+  if (!readers_.are_slicing() || !work_.has_parts() || !requests_.uses_leases() ||
+      fetches_.awaits_head() || sources_.do_holders_serve(now) || requests_.window().has_quota(now))
+    return;
+  for (auto chunk = readers_.next_wanted(0); chunk;) {
+    const ExtentIndex extent = blob_.layout().extent_of(ChunkIndex{*chunk});
+    held_.take_leased(extent);
+    chunk = readers_.next_wanted(chunks_of_extent(blob_.layout(), extent).end);
+  }
+}
+
+// Readers of slices cannot see such a request, and would fetch the same chunks.
+void ExtentFetcher::end_unleased(TimePoint now) {
+  if (!sources_.partial_wanters().has_slice_readers() || !requests_.uses_leases() ||
+      blob_.is_provisional() || requests_.window().has_refused(now))
+    return;
+  for (const auto& [id, fetch] : fetches_.all()) {
+    if (!fetch.is_leased && fetch.is_open()) fetches_.cancel_at_chunk(id);
+  }
 }
 
 void ExtentFetcher::advance(TimePoint now) {
-  if (blob_.is_provisional()) return continue_feed(now);
-  if (requests_.had_lazy_reader()) requests_.renew_leases(now);
+  requests_.renew_leases(now);
+  take_wanted_extents(now);
+  end_unleased(now);
   continue_whole(now);
   const bool may_fetch =
       !held_.to_fetch().empty() && !blob_.is_proven() && upstream_.is_usable(now);
@@ -97,7 +125,8 @@ void ExtentFetcher::advance(TimePoint now) {
   if (may_have_part && work_.has_parts() && !readers_.are_all_prefetch())
     requests_.window().reader_waits(now);
   if (free == 0) requests_.permits().resize(now, 0);
-  requests_.set_starving(may_have_part && free == 0 && requests_.open_count() == 0);
+  requests_.set_starving(may_have_part && !readers_.are_all_ahead() && free == 0 &&
+                         requests_.open_count() == 0);
 }
 
 bool ExtentFetcher::is_waiting() const {
@@ -112,6 +141,8 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   const OriginWindow& window = requests_.window();
   const std::uint64_t buffer_bytes = blob_.layout().chunk_bytes();
   const std::size_t open = requests_.open_count();
+  if (open == 0 && readers_.are_all_ahead() && blob_.is_provisional())
+    return std::min<std::size_t>(1, requests_.room(now));
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
   if (!upstream_.serves_ranges() || requests_.is_streaming()) return 0;
   if (window.does_reader_wait(now) && readers_.are_all_prefetch()) return 0;
@@ -144,7 +175,8 @@ bool ExtentFetcher::continue_responses(TimePoint now) {
 
 // Lazy readers come and go. Other readers have left for good.
 bool ExtentFetcher::is_wanted() const {
-  return (!readers_.empty() || requests_.had_lazy_reader()) && !readers_.are_sparse();
+  if (readers_.are_sparse()) return readers_.are_slicing() && !requests_.is_streaming();
+  return !readers_.empty() || requests_.had_lazy_reader();
 }
 
 bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
@@ -167,8 +199,9 @@ bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
 
 bool ExtentFetcher::start(TimePoint now, const Part& part, std::size_t permits) {
   const bool is_claimed = held_.owned().contains(part.extent);
+  if (!sources_.partial_wanters().empty() && requests_.awaits_peers(now)) return false;
   std::optional<PermitId> permit;
-  if (is_claimed) {
+  if (is_claimed || readers_.are_sparse()) {
     if (!requests_.permits().granted()) requests_.permits().resize(now, permits);
     permit = requests_.permits().granted();
     if (!permit) return false;
@@ -178,7 +211,7 @@ bool ExtentFetcher::start(TimePoint now, const Part& part, std::size_t permits) 
   const FetchKind kind = is_claimed ? FetchKind::claimed : FetchKind::unclaimed;
   if (!blob_.size()) {
     requests_.start_unsized(now, kind, permit,
-                            readers_.are_all_sparse() ? readers_.lowest_offset() : 0, lead_max);
+                            readers_.are_partial() ? readers_.lowest_offset() : 0, lead_max);
   } else {
     const auto run = requests_.uses_leases() ? requests_.lease(now, part.chunks) : part.chunks;
     // A denial is known at once if this node is the registrar.
@@ -193,8 +226,9 @@ bool ExtentFetcher::start(TimePoint now, const Part& part, std::size_t permits) 
 
 std::uint64_t ExtentFetcher::lead_bytes() const {
   const SwarmTuning::Lead& lead = node_.tuning().lead;
-  const bool is_cold = blob_.have().count() == 0 && !fetches_.is_fetching() &&
-                       !requests_.uses_leases() && !sources_.are_holders_slow();
+  const bool is_cold = !blob_.is_provisional() && blob_.have().count() == 0 &&
+                       !fetches_.is_fetching() && !requests_.uses_leases() &&
+                       !sources_.are_holders_slow();
   return is_cold && node_.config().in_flight_per_host >= lead.permits_min ? lead.blob_bytes_max : 0;
 }
 
@@ -299,8 +333,9 @@ bool ExtentFetcher::is_needed(TimePoint now, std::uint32_t chunk, bool for_tail)
     const SwarmFetch& fetch = entry.second;
     return fetch.is_lead && !fetch.canceled && chunk >= fetch.first && chunk < fetch.next;
   };
-  return !blob_.have().test(chunk) && !fetches_.covers(chunk) &&
-         std::ranges::none_of(fetches_.all(), has_passed) &&
+  return !blob_.have().test(chunk) && readers_.wants(ChunkIndex{chunk}) &&
+         !fetches_.covers(chunk) && std::ranges::none_of(fetches_.all(), has_passed) &&
+         (!readers_.are_sparse() || sources_.needs_origin(now, ChunkIndex{chunk})) &&
          (for_tail || !requests_.responses().is_in_tail(chunk)) &&
          (distrusts_peers_ || !sources_.will_come(now, ChunkIndex{chunk})) &&
          !(requests_.uses_leases() && requests_.is_fetched_elsewhere(now, chunk));
@@ -331,6 +366,15 @@ std::optional<ExtentFetcher::Part> ExtentFetcher::next_part(TimePoint now) const
 
 std::uint32_t ExtentFetcher::part_chunks() const {
   const BlobLayout& layout = blob_.layout();
+  const bool has_container =
+      requests_.had_lazy_reader() && readers_.read_ahead() == ReadAhead::eager;
+  if (requests_.uses_leases() && !has_container)
+    return std::min(requests_.shared_chunks(),
+                    blob_.is_provisional()
+                        ? layout.chunk_count()
+                        : chunks_in(requests_.window().part_bytes(readers_.missing_bytes())));
+  // Stores charge for each request, and the segments of a read are fetched in parallel.
+  if (blob_.is_provisional()) return layout.chunk_count();
   if (requests_.uses_leases()) return requests_.pace().slice_chunks(layout.chunk_bytes());
   const std::uint64_t missing =
       (layout.chunk_count() - blob_.have().count()) * layout.chunk_bytes();
@@ -381,7 +425,9 @@ std::uint32_t ExtentFetcher::extents_wanted(TimePoint now) const {
 
 void ExtentFetcher::shed_requests(TimePoint now) {
   const OriginWindow& window = requests_.window();
-  while (window.limit().has_collapsed() && window.has_excess() && requests_.open_count() > 1) {
+  const bool is_spare = blob_.is_provisional() && readers_.are_all_ahead();
+  while (window.limit().has_collapsed() && window.has_excess() &&
+         requests_.open_count() > (is_spare ? 0 : 1)) {
     std::optional<FetchId> cheapest;
     std::uint64_t least = *blob_.size() / tuning().shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {
@@ -402,9 +448,9 @@ void ExtentFetcher::shed_requests(TimePoint now) {
 }
 
 void ExtentFetcher::tick(TimePoint now, TimePoint last_from_peer) {
-  if (blob_.is_provisional()) return held_.report_progress(ExtentIndex{0}, blob_.have_bytes());
   requests_.report_permits(now);
-  distrusts_peers_ = !held_.to_fetch().empty() && (distrusts_peers_ || !fetches_.is_fetching()) &&
+  distrusts_peers_ = !held_.to_fetch().empty() && !readers_.are_sparse() &&
+                     (distrusts_peers_ || !fetches_.is_fetching()) &&
                      now - last_from_peer >= tuning().peers_silent_after;
   const auto* lead = requests_.responses().lead();
   std::optional<std::uint32_t> spare_from;  // chunks that the lead does not need soon

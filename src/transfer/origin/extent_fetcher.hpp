@@ -37,8 +37,10 @@ class ExtentFetcher {
   [[nodiscard]] bool is_waiting() const;
   /// Reports the progress of the claims, and looks again for chunks that were expected from peers.
   void tick(TimePoint now, TimePoint last_from_peer);
-  /// See Exchange::feed. advance() starts the fetch once the file is open.
-  void feed() { is_feed_due_ = true; }
+  /// See Exchange::feed.
+  void feed(TimePoint now, ChunkRun chunks);
+  /// Starts that fetch once the file is open. Due before any other request.
+  void start_feed(TimePoint now);
   /// Cancels fetches that began before the file was open and ask for chunks that it holds.
   void skip_resumed_chunks(TimePoint now);
   /// Cancels fetches that skipped a chunk which will not come from peers after all, because it was
@@ -50,7 +52,9 @@ class ExtentFetcher {
   [[nodiscard]] std::size_t unclaimed_alone() const { return tuning().unclaimed_alone; }
 
  private:
-  void continue_feed(TimePoint now);
+  /// Takes on the extents in which readers of slices want chunks.
+  void take_wanted_extents(TimePoint now);
+  void end_unleased(TimePoint now);
 
   struct Part {
     ExtentIndex extent{};
@@ -108,7 +112,7 @@ class ExtentFetcher {
 
   std::uint64_t shed_bytes_ = 0;
   bool distrusts_peers_ = false;  ///< they offer chunks of the claimed extents, but send nothing
-  bool is_feed_due_ = false;
+  std::optional<ChunkRun> feed_;
 };
 
 }  // namespace waggle::transfer

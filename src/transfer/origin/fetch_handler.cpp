@@ -42,7 +42,7 @@ void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
   if (was_size_wrong)
     return;  // the restart has abandoned the fetch, and the extent is claimed again
   if (head.whole) fetches_.end_lease(id);
-  requests_.answered(now, id);
+  requests_.answered(now, id, head.is_continued);
   work_.claims_changed();
   if (fetch->canceled) return;
   // Only one node should stream the whole blob. One that asked for the middle gives way, unless it

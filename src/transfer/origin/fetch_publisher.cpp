@@ -51,7 +51,8 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
     progress_.add_received(now, received - stripe.received);
     stripe.received = received;
     if (stripe.branches.empty())
-      topology_.start(now, stripe, stripe_number(blob_.layout(), chunk, i, relayed.stripe_bytes));
+      topology_.start(now, stripe, stripe_number(blob_.layout(), chunk, i, relayed.stripe_bytes),
+                      topology_.wanters_of(chunk));
     forwarder_.forward(now, chunk, i, relayed);
   }
 }

@@ -71,6 +71,7 @@ class FetchTable {
   void cover_blob(FetchId id);
   void lease_renewed(TimePoint now, FetchId id) { fetches_.at(id).renewed = now; }
   void end_lease(FetchId id) { fetches_.at(id).is_leased = false; }
+  void end_hedge(FetchId id) { fetches_.at(id).is_hedge = false; }
   void mark_read(FetchId id) { fetches_.at(id).is_read = true; }
   void cancel_at_chunk(FetchId id) { fetches_.at(id).cancel_at_chunk = true; }
   void mark_canceled(FetchId id) { fetches_.at(id).canceled = true; }

@@ -52,7 +52,7 @@ void HeldClaims::want(TimePoint now, const WantState& state) {
   const bool is_unchanged =
       want_ && state.size == want_->size && state.extents_done == want_->extents_done &&
       state.demand == want_->demand && state.holders_failed == want_->holders_failed &&
-      state.banned == want_->banned &&
+      state.banned == want_->banned && state.is_partial == want_->is_partial &&
       state.upstream_bytes / limits::extent_bytes == want_->upstream_bytes / limits::extent_bytes;
   if (!std::exchange(is_want_stale_, false) && is_unchanged) return;
   want_ = state;

@@ -62,6 +62,8 @@ class HeldClaims {
   /// No registrar answers: fetches without a claim. The extent is random, because other nodes may
   /// be in the same position.
   void take_unclaimed();
+  /// Sparse readers want chunks of the extent, for which leases stand in for a claim.
+  void take_leased(ExtentIndex extent) { to_fetch_.insert(extent); }
   void own_whole() { owns_whole_ = true; }
   /// Gives back a grant that this node never took up.
   void decline(TimePoint now, ExtentIndex extent) { claims_.release(now, tag_, extent); }
@@ -70,7 +72,7 @@ class HeldClaims {
   void release(TimePoint now, ExtentIndex extent);
   /// See Claims::assume.
   void assume(TimePoint now, ExtentIndex extent) {
-    owned_.insert(extent);
+    own(extent);
     claims_.assume(now, tag_, extent);
   }
   void release_whole(TimePoint now);

@@ -43,7 +43,7 @@ bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) co
 void OriginRequests::choose_streaming(TimePoint now) {
   if (is_one_request_quicker_ || (uses_leases() && !blob_.size())) return;
   has_quota_ = window_->has_quota(now);
-  is_one_request_quicker_ = blob_.size() && !uses_leases() &&
+  is_one_request_quicker_ = blob_.size() && !uses_leases() && !blob_.is_provisional() &&
                             window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes());
 }
 
@@ -76,13 +76,15 @@ void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
                           const ResponsePlan& plan) {
   fetch.is_lead = plan.is_lead;
   fetch.continues = command.continues = plan.continues;
-  fetch.is_hedge = sources_.are_holders_slow();
+  fetch.is_hedge = sources_.are_holders_slow() &&
+                   !(is_slicing_ && sources_.partial_wanters().has_slice_readers());
   fetch.is_streamed = is_streaming() && fetch.kind != FetchKind::bypass;
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
   if (fetch.kind != FetchKind::bypass) ++open_count_;
-  // The request behind a feed is in the window already, as a segment's.
-  if (!blob_.is_provisional()) window_->opened(now, id, describe(fetch));
+  if (holds_leases(fetch) && (plan.is_fed || !fetch.is_leased))
+    leases_.renew(now, leased_blob(), {fetch.first, fetch.end});
+  if (!plan.is_fed) window_->opened(now, id, describe(fetch));
   if (plan.continues) {
     responses_.resume(*plan.continues, id, fetch.end);
   } else if (command.stream_end > 0) {
@@ -116,7 +118,7 @@ void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, Ch
                          .last_progress = now,
                          .began = now,
                          .permit = permit};
-  if (plan.end == 0 && is_streaming() && kind != FetchKind::bypass)
+  if (plan.end == 0 && is_streaming() && !blob_.is_provisional() && kind != FetchKind::bypass)
     plan = {stream_end(chunks.end), true};
   const BlobLayout& layout = blob_.layout();
   open(now, fetch,
@@ -147,9 +149,11 @@ void OriginRequests::start_unsized(TimePoint now, FetchKind kind,
        {.is_lead = lead_bytes > 0});
 }
 
-void OriginRequests::answered(TimePoint now, FetchId id) {
+void OriginRequests::answered(TimePoint now, FetchId id, bool is_continued) {
   const SwarmFetch& fetch = *fetches_.find(id);
-  window_->answered(now, id, describe(fetch));
+  OriginWindow::Request request = describe(fetch);
+  request.is_continued = request.is_continued || is_continued;
+  window_->answered(now, id, request);
   if (fetch.first > 0 && !fetch.continues) window_->spent(now);
   if (fetch.end > 0) return;
   const BlobLayout& layout = blob_.layout();
@@ -202,6 +206,10 @@ void OriginRequests::assign_chunks(TimePoint now, FetchId id, bool is_whole) {
     fetches_.cover_blob(id);
     responses_.drop(id);
   }
+  if (is_slicing_ && sources_.are_holders_slow()) {
+    fetches_.end_hedge(id);
+    for (std::uint32_t i = fetch.next; i < fetch.end; ++i) assembler_.cancel_pulls(ChunkIndex{i});
+  }
   assembler_.refresh(fetch.next, fetch.end);
 }
 
@@ -250,17 +258,37 @@ std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
   return fetch;
 }
 
+std::uint32_t OriginRequests::shared_chunks() const {
+  if (sources_.wanter_count() == 0) return lease_chunks_max;
+  const content::OriginPace pace = window_->pace();
+  const double bytes =
+      std::clamp<double>(pace.rate * to_seconds(std::max(tuning_.shared_time, 8 * pace.latency)),
+                         static_cast<double>(tuning_.first_bytes), limits::extent_bytes);
+  return static_cast<std::uint32_t>(
+      (static_cast<std::uint64_t>(bytes) - 1) / blob_.layout().chunk_bytes() + 1);
+}
+
+bool OriginRequests::awaits_peers(TimePoint now) const {
+  const bool is_patient = is_among_slices() || blob_.is_provisional();
+  if (now - blob_.began() >= (is_patient ? tuning_.busy_states_wait : tuning_.peer_states_wait))
+    return false;
+  return peers_.ready_count() < peers_.all().size() || (is_patient && !sources_.has_news());
+}
+
+bool OriginRequests::holds_leases(const SwarmFetch& fetch) const {
+  return fetch.is_leased || blob_.is_provisional();
+}
+
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
-  const bool awaits_peers =
-      now - blob_.began() < tuning_.peer_states_wait && peers_.ready_count() < peers_.all().size();
-  if (awaits_peers || relays_.is_flowing(now, ChunkIndex{run.first}, tuning_.relay_gap_max))
-    return std::nullopt;
-  return leases_.acquire(now, leased_blob(), run);
+  const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.relay_gap_max;
+  if (awaits_peers(now) || relays_.is_flowing(now, ChunkIndex{run.first}, gap)) return std::nullopt;
+  return leases_.acquire(now, leased_blob(), run, is_among_slices());
 }
 
 void OriginRequests::renew_leases(TimePoint now) {
   for (const auto& [id, fetch] : fetches_.all()) {
-    if (!fetch.is_leased || fetch.canceled || now - fetch.renewed < Leases::renew_period) continue;
+    if (!holds_leases(fetch) || fetch.canceled || now - fetch.renewed < Leases::renew_period)
+      continue;
     fetches_.lease_renewed(now, id);
     leases_.renew(now, leased_blob(), {fetch.next, fetch.end});
   }

@@ -31,6 +31,7 @@ struct ResponsePlan {
   std::uint32_t end = 0;  ///< the chunk at which it ends; 0: with the fetch
   bool is_lead = false;
   std::optional<FetchId> continues{};
+  bool is_fed = false;  ///< see Exchange::feed: the window counts the request already
 };
 
 class OriginRequests {
@@ -40,11 +41,16 @@ class OriginRequests {
                  const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
                  Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
 
-  void note_lazy_reader() { had_lazy_reader_ = true; }
+  /// @param is_slicing  a chunk that the origin has begun to send is not asked of slow holders too
+  void note_lazy_reader(bool is_slicing) {
+    had_lazy_reader_ = true;
+    is_slicing_ = is_slicing;
+  }
   [[nodiscard]] bool had_lazy_reader() const { return had_lazy_reader_; }
   /// True if the blob is fetched in short slices under chunk leases.
   [[nodiscard]] bool uses_leases() const {
-    return had_lazy_reader_ && !blob_.is_recovering() && !upstream_.lacks_ranges();
+    return (had_lazy_reader_ || sources_.partial_wanters().has_slice_readers()) &&
+           !blob_.is_recovering() && !upstream_.lacks_ranges();
   }
   /// True if leases actually keep nodes from fetching the same chunk: their registrar answers.
   [[nodiscard]] bool are_leases_effective() const {
@@ -54,6 +60,8 @@ class OriginRequests {
   void choose_streaming(TimePoint now);
   [[nodiscard]] bool is_streaming() const { return has_quota_ || is_one_request_quicker_; }
   [[nodiscard]] const SlicePace& pace() const { return pace_; }
+  /// The most chunks that one request leases for readers of slices.
+  [[nodiscard]] std::uint32_t shared_chunks() const;
   /// The length of a fetch's chunks in bytes. @pre fetch.end > 0
   [[nodiscard]] std::uint64_t bytes_of(const SwarmFetch& fetch) const;
   /// True if another node is fetching the chunk: its frames are coming in, or it holds the lease.
@@ -86,7 +94,7 @@ class OriginRequests {
                      const std::optional<PermitId>& permit = std::nullopt,
                      std::uint64_t lowest_offset = 0, std::uint64_t lead_bytes = 0);
   /// The response header has come, and the blob's size is known.
-  void answered(TimePoint now, FetchId id);
+  void answered(TimePoint now, FetchId id, bool is_continued);
   /// Marks the answered fetch's chunks as assigned. One of the whole blob replaces the others.
   void assign_chunks(TimePoint now, FetchId id, bool is_whole);
   /// Frees the chunks that the fetch has skipped.
@@ -107,6 +115,8 @@ class OriginRequests {
   void abandon_all(TimePoint now);
   /// Removes a fetch that has ended and frees its undelivered chunks. Returns it, if it was known.
   std::optional<SwarmFetch> remove(TimePoint now, FetchId id);
+  /// True while new peers have not said yet which chunks they have.
+  [[nodiscard]] bool awaits_peers(TimePoint now) const;
   /// See Leases::acquire. Also empty while peers may yet turn out to have or to relay the chunks.
   [[nodiscard]] std::optional<ChunkRun> lease(TimePoint now, ChunkRun run);
   void renew_leases(TimePoint now);
@@ -114,6 +124,12 @@ class OriginRequests {
  private:
   [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
   [[nodiscard]] OriginWindow::Request describe(const SwarmFetch& fetch) const;
+  /// Slices fill the links, so answers take longer than a container would wait.
+  [[nodiscard]] bool is_among_slices() const {
+    return is_slicing_ || (!had_lazy_reader_ && sources_.partial_wanters().has_slice_readers());
+  }
+  /// True if readers of ranges on other nodes should wait for the fetch.
+  [[nodiscard]] bool holds_leases(const SwarmFetch& fetch) const;
   /// The chunk at which one long request ends that has come to `from`.
   [[nodiscard]] std::uint32_t stream_end(std::uint32_t from) const;
   /// @param command  its range, focus and stream_end
@@ -143,6 +159,7 @@ class OriginRequests {
   std::size_t open_count_ = 0;
   bool is_starving_ = false;
   bool had_lazy_reader_ = false;
+  bool is_slicing_ = false;
   bool has_quota_ = false;  ///< as of choose_streaming()
   bool is_one_request_quicker_ = false;
 };

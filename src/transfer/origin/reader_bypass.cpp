@@ -30,7 +30,7 @@ void ReaderBypass::serve_all(TimePoint now) {
   if (blob_.is_recovering()) return take_over_recovery(now);
   // The quota's next request should bring the rest of the blob, not one chunk.
   if (upstream_.awaited_quota_after(now - readers_.patience())) return;
-  if (!blob_.size()) return serve_unsized(now);
+  if (!blob_.size() && !blob_.is_provisional()) return serve_unsized(now);
   if (!blob_.is_file_open()) return;
   for (const auto& [id, reader] : readers_.all()) serve(now, id, reader);
 }
@@ -73,8 +73,15 @@ void ReaderBypass::serve_unsized(TimePoint now) {
 Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
                                    ChunkIndex chunk) const {
   const bool peer_has = sources_.any_peer_has(now, chunk);
-  if (reader.lazy && (peer_has || sources_.do_holders_serve(now))) return readers_.patience();
-  if (now - progress_.last_from_peer() >= tuning_.peers_active_for) return reader.patience;
+  const bool has_source = peer_has || sources_.do_holders_serve(now);
+  const bool is_segment = readers_.read_ahead() == ReadAhead::none;
+  if ((has_source || (is_segment && !reader.lazy)) && sources_.is_behind_others(now))
+    return readers_.patience() * (is_segment ? tuning_.queued_segment_factor : 2);
+  const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
+  if (reader.lazy && has_source)
+    return readers_.patience() *
+           (do_peers_deliver && readers_.read_ahead() != ReadAhead::eager ? 2 : 1);
+  if (!do_peers_deliver) return reader.patience;
   // Peers are delivering. On full links an origin request would only delay everybody's bytes.
   const Duration extra =
       peer_has ? reader.patience
@@ -107,13 +114,17 @@ bool ReaderBypass::is_being_fetched(TimePoint now, const SwarmReader& reader, st
 // bypass asks for twice as much, so that a lost extent does not become one request per chunk.
 void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) {
   const auto chunk = readers_.next_chunk(reader);
-  if (!chunk) return;
+  if (!chunk || reader.is_ahead) return;
   const BlobLayout& layout = blob_.layout();
   const std::uint32_t first = to_value(*chunk);
   // One connection may be slow while others are not, so an overdue chunk is requested a second
   // time.
-  const Duration lazy_timeout =
+  Duration lazy_timeout =
       requests_.pace().reader_patience(layout.chunk_bytes()) + requests_.window().latency();
+  // Slices fill the links, so a second request would be no faster while other bytes arrive.
+  if (readers_.read_ahead() != ReadAhead::eager &&
+      (sources_.is_behind_others(now) || now - progress_.last() < tuning_.peers_active_for))
+    lazy_timeout = std::max(lazy_timeout, 2 * readers_.patience());
   const bool is_leased = reader.lazy && requests_.uses_leases();
   const bool is_overdue = is_leased && now - reader.verified_since >= lazy_timeout;
   const auto began_after = is_overdue ? std::optional(now - lazy_timeout) : std::nullopt;
@@ -138,8 +149,7 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
   if (!continues && !is_hedge && now - reader.waiting_since < patience_of(now, reader, *chunk))
     return;
   std::uint32_t chunks = continues ? std::min(2 * reader.bypass_chunks, tuning_.chunks_max) : 1;
-  if (reader.end > reader.offset && !is_hedge)
-    chunks = to_value(layout.chunk_at(std::min(reader.end, layout.size()) - 1)) + 1 - first;
+  if (reader.end > reader.offset && !is_hedge) chunks = chunks_for(now, reader);
   const ExtentIndex extent = layout.extent_of(*chunk);
   const std::uint32_t limit = std::min(first + chunks, to_value(layout.extent_first_chunk(extent)) +
                                                            layout.extent_chunk_count(extent));
@@ -156,6 +166,22 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
   if (is_hedge) ++out_.stats().hedges_upstream;
   requests_.start(now, FetchKind::bypass, extent, {first, end}, std::nullopt,
                   is_leased && end - first <= 2 ? focus_of(now, reader) : 0);
+}
+
+// Another range may begin in the last chunk, and must not wait for the end of a long response.
+std::uint32_t ReaderBypass::chunks_for(TimePoint now, const SwarmReader& reader) const {
+  const BlobLayout& layout = blob_.layout();
+  const std::uint64_t end = std::min(reader.end, layout.size());
+  const std::uint32_t chunks =
+      to_value(layout.chunk_at(end - 1)) + 1 - to_value(layout.chunk_at(reader.offset));
+  if (readers_.read_ahead() == ReadAhead::eager || requests_.window().has_quota(now)) return chunks;
+  if (const std::uint32_t most = requests_.shared_chunks(); chunks > most) return most;
+  if (end == layout.size() || end % layout.chunk_bytes() == 0 || chunks <= tuning_.lazy_lead_chunks)
+    return chunks;
+  const content::OriginPace pace = requests_.window().pace();
+  const bool is_long =
+      pace.rate == 0 || pace.time_for(end - reader.offset) > pace.latency + tuning_.focus_gain_min;
+  return is_long ? chunks - 1 : chunks;
 }
 
 std::uint64_t ReaderBypass::focus_of(TimePoint now, const SwarmReader& reader) const {

@@ -42,6 +42,8 @@ class ReaderBypass {
   [[nodiscard]] bool is_being_fetched(TimePoint now, const SwarmReader& reader, std::uint32_t chunk,
                                       std::optional<TimePoint> began_after) const;
   void serve(TimePoint now, ReaderId id, const SwarmReader& reader);
+  /// How many chunks one request takes of the rest of a sparse reader's range.
+  [[nodiscard]] std::uint32_t chunks_for(TimePoint now, const SwarmReader& reader) const;
   /// See StartFetch::focus.
   [[nodiscard]] std::uint64_t focus_of(TimePoint now, const SwarmReader& reader) const;
 

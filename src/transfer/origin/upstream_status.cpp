@@ -13,7 +13,7 @@ UpstreamStatus::UpstreamStatus(const LocalNode& node, const BlobState& blob, Ori
     : node_(node), blob_(blob), origins_(origins), prng_(prng), is_not_found_(is_forbidden()) {}
 
 bool UpstreamStatus::is_forbidden() const {
-  return !node_.config().upstream_allowed || is_transient(blob_.key()) || blob_.is_provisional();
+  return (!node_.config().upstream_allowed && !blob_.is_provisional()) || is_transient(blob_.key());
 }
 
 void UpstreamStatus::answered(bool logged_in) {

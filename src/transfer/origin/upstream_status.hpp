@@ -34,6 +34,9 @@ class UpstreamStatus {
     pause(now, std::min(time, tuning().quota_step_max));
     quota_retry_at_ = paused_until_;
   }
+  /// See SegmentQueue.
+  void set_queued(bool is_queued) { is_queued_ = is_queued; }
+  [[nodiscard]] bool is_queued() const { return is_queued_; }
   void mark_without_ranges() { lacks_ranges_ = true; }
   /// A client brought a new URL or credential, so earlier denials no longer hold.
   void forget_denials();
@@ -50,7 +53,9 @@ class UpstreamStatus {
   /// Failed requests since the last delivered chunk.
   [[nodiscard]] std::uint32_t failures() const { return failures_; }
   [[nodiscard]] TimePoint paused_until() const { return paused_until_; }
-  [[nodiscard]] bool is_usable(TimePoint now) const { return !is_denied() && now >= paused_until_; }
+  [[nodiscard]] bool is_usable(TimePoint now) const {
+    return !is_denied() && !is_queued_ && now >= paused_until_;
+  }
   /// True if a wait for the quota has lasted beyond `time`.
   [[nodiscard]] bool awaited_quota_after(TimePoint time) const { return quota_retry_at_ > time; }
   /// True if await_quota() covers the pause in one step.
@@ -70,6 +75,7 @@ class UpstreamStatus {
   Prng& prng_;
 
   bool is_not_found_;
+  bool is_queued_ = false;
   bool is_unauthorized_ = false;
   bool lacks_ranges_ = false;
   bool has_answered_ = false;

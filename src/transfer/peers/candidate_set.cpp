@@ -41,6 +41,7 @@ void CandidateSet::add(const NodeId& node, bool holder) {
   }
   candidates_[node].holder = holder;
   if (holder) holders_.insert(node);
+  if (holder) partial_.remove(node);
   is_row_stale_ = true;
   work_.want_peers();
 }
@@ -48,6 +49,7 @@ void CandidateSet::add(const NodeId& node, bool holder) {
 void CandidateSet::remove(const NodeId& node) {
   if (candidates_.erase(node) > 0) by_name_.erase(hop_name(node));
   holders_.erase(node);
+  partial_.remove(node);
   is_row_stale_ = true;
 }
 
@@ -67,21 +69,35 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
   if (!std::exchange(has_news_, true)) work_.want_peers();
   for (const NodeId& node : news.holders) add(node, true);
   std::vector<NodeId> slowed;
-  const auto take = [&](const std::vector<HopName>& names, bool is_called_slow) {
+  const auto take = [&](const std::vector<HopName>& names, bool is_called_slow, bool is_partial) {
     for (const HopName name : names) {
       const NodeId* node = resolve(name);
-      if (node != nullptr && update_slow(now, *node, is_called_slow)) slowed.push_back(*node);
+      if (node == nullptr) continue;
+      if (!holders_.contains(*node) && partial_.reported(*node, is_partial)) row_.touch();
+      if (update_slow(now, *node, is_called_slow)) slowed.push_back(*node);
     }
   };
-  take(news.wanters, false);
-  take(news.slow, true);
+  take(news.wanters, false, false);
+  take(news.partial, false, true);
+  take(news.slow, true, false);
   return slowed;
+}
+
+void CandidateSet::apply_ranges(const NodeId& node, const WantRangesMessage& message) {
+  add(node, false);
+  if (find(node) == nullptr || holders_.contains(node)) return;
+  partial_.stated(node, message);
+  row_.touch();
 }
 
 const NodeId* CandidateSet::resolve(HopName name) {
   if (const NodeId* known = named(name)) return known;
   if (const auto node = node_named(node_.view().registrar_candidates(), name)) add(*node, false);
-  return named(name);
+  const NodeId* added = named(name);
+  // Among readers of ranges, a place in one stripe's list does not show that a node wants the rest.
+  if (added != nullptr && partial_.has_slice_readers() && node_.view().knows_ranges(*added))
+    partial_.reported(*added, true);
+  return added;
 }
 
 bool CandidateSet::mark_banned(TimePoint now, const NodeId& node) {
@@ -184,8 +200,19 @@ bool CandidateSet::is_slow(HopName name) const {
   return node != nullptr && candidates_.at(*node).slow;
 }
 
+CandidateSet::Group CandidateSet::own_group() const {
+  if (is_all_whole()) return {row_.size(), row_.rank()};
+  Group group;
+  for (const NodeId& other : row_.others()) {
+    if (!is_in_own_group(other)) continue;
+    ++group.others;
+    if (other < node_.id()) ++group.rank;
+  }
+  return group;
+}
+
 bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
-  return row_.size() >
+  return own_group().others >
          tuning().wanters_per_scarce_holder * std::max(complete_peers, indexed_holders_);
 }
 

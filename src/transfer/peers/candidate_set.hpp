@@ -8,6 +8,7 @@
 #include "transfer/claims/claims.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/output_queue.hpp"
+#include "transfer/peers/partial_wanters.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -28,8 +29,9 @@ namespace waggle::transfer {
 /// A node that may become a peer or a relay hop.
 struct PeerCandidate {
   bool holder = false;
-  bool dead_end = false;  ///< it rejected this node, or is refused here: never tried again
-  bool slow = false;      ///< it receives slowly or is banned here: it forwards no stripes
+  bool dead_end = false;   ///< it rejected this node, or is refused here: never tried again
+  bool slow = false;       ///< it receives slowly or is banned here: it forwards no stripes
+  bool is_behind = false;  ///< see PeerTracker::mark_laggards
   std::optional<TimePoint> called_slow;    ///< the last time that a registrar said so
   std::uint32_t failures = 0;              ///< failed dials
   std::uint32_t index_rank = UINT32_MAX;   ///< among the holders that the index named last
@@ -50,11 +52,29 @@ class CandidateSet {
   void refresh_holders();
   /// Takes in a registrar's news. Returns the nodes that have just become slow.
   std::vector<NodeId> apply_news(TimePoint now, const SwarmNews& news);
+  void apply_ranges(const NodeId& node, const WantRangesMessage& message);
+  void set_own_partial(bool is_partial) { is_own_partial_ = is_partial; }
+  /// Readers of ranges and readers of the whole blob divide a holder's blocks by different rules.
+  /// Each group therefore relays them only within itself.
+  [[nodiscard]] bool is_in_own_group(const NodeId& node) const {
+    return partial_.contains(node) == is_own_partial_;
+  }
+  [[nodiscard]] bool is_all_whole() const { return partial_.empty() && !is_own_partial_; }
+  /// The nodes of the row that are in this node's group, and those of them with a smaller id.
+  struct Group {
+    std::size_t others = 0, rank = 0;
+  };
+  [[nodiscard]] Group own_group() const;
+  /// See PartialWanters::closed.
+  void forget_ranges(const NodeId& node) { partial_.closed(node); }
   /// The node with this short name, or nullptr. A member that is no candidate yet becomes one,
   /// because the sender of the name knows more wanters than this node does.
   const NodeId* resolve(HopName name);
   /// Returns true if the ban also refuses the node's requests.
   bool mark_banned(TimePoint now, const NodeId& node);
+  void set_behind(const NodeId& node, bool is_behind) {
+    if (PeerCandidate* candidate = find_in(candidates_, node)) candidate->is_behind = is_behind;
+  }
   void mark_dead_end(const NodeId& node);
   /// The node's session has ended and it may be gone, so stripes do not wait for a new one. Returns
   /// false if it is no candidate.
@@ -86,6 +106,7 @@ class CandidateSet {
   [[nodiscard]] bool is_excluded(TimePoint now, const NodeId& node) const {
     return candidates_.at(node).dead_end || bans_.is_banned(now, node);
   }
+  [[nodiscard]] const PartialWanters& partial() const { return partial_; }
   /// True once a registrar has answered.
   [[nodiscard]] bool has_news() const { return has_news_; }
   /// A slow node cannot forward in time. Its own links tell it so too late, which is why the
@@ -111,11 +132,13 @@ class CandidateSet {
   Prng& prng_;
 
   RelayRow row_;
+  PartialWanters partial_;
   bool is_row_stale_ = true;
   std::map<NodeId, PeerCandidate> candidates_;
   std::set<NodeId> holders_;
   std::unordered_map<HopName, NodeId> by_name_;
   std::size_t indexed_holders_ = 0;  ///< live holders in the index; most are not peers
+  bool is_own_partial_ = false;
   bool has_news_ = false;
   bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
 };

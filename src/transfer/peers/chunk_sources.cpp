@@ -38,6 +38,7 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
   if (relays_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
       relays_.pending_crec(chunk) != nullptr && relays_.failures().empty())
     return true;
+  if (list_.is_awaited(now) && do_holders_serve(now)) return true;
   // A chunk that was wrong here, and that only one peer claims, may have been wrong everywhere.
   return any_peer_has(now, chunk) &&
          (!relays_.failures().contains(chunk) || peers_.availability().count(chunk) > 1);
@@ -47,6 +48,10 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
   if (!peer.has(chunk) || peer.unprovable.test(to_value(chunk)) || !list_.can_check(peer))
     return false;
   if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
+  // What the peer has from a holder comes without an attestation, so it would reject the request.
+  if (!peer.all && !list_.has_links() && partial_wanters().has_slice_readers() &&
+      do_holders_serve(now))
+    return false;
   if (relief_.spares(now, peer, chunk)) return false;
   // Other peers have the chunk, or will have it in a moment.
   const bool has_other_source =
@@ -68,7 +73,15 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   const bool is_crowded = candidates_.wanters_outnumber_holders(peers_.availability().complete());
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
-  return !list_.is_awaited(now);
+  return !list_.is_awaited(now) && !does_holder_answer(now);
+}
+
+bool ChunkSources::does_holder_answer(TimePoint now) const {
+  return !are_holders_slow_ && std::ranges::any_of(peers_.all(), [&](const auto& entry) {
+    const SwarmPeer& peer = entry.second;
+    return peer.all && peer.counted && list_.has_links() &&
+           assembler_.has_answered_since(peer.session, now - tuning_.holder_timeout);
+  });
 }
 
 }  // namespace waggle::transfer

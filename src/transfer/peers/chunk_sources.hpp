@@ -50,10 +50,19 @@ class ChunkSources {
   [[nodiscard]] bool do_holders_serve(TimePoint now) const {
     return candidates_.has_holders() && !have_holders_failed(now);
   }
+  /// True if the swarm's bytes probably wait behind those of other swarms.
+  [[nodiscard]] bool is_behind_others(TimePoint now) const {
+    return is_link_busy_ || does_holder_answer(now);
+  }
+  [[nodiscard]] const PartialWanters& partial_wanters() const { return candidates_.partial(); }
+  [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }
 
  private:
+  /// True if a holder is sending this node what it has requested, of any blob.
+  [[nodiscard]] bool does_holder_answer(TimePoint now) const;
+
   const CandidateSet& candidates_;
   const PeerSet& peers_;
   const ChunkAssembler& assembler_;

@@ -24,7 +24,9 @@ bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk
   const auto turn = [&](const NodeId& node) { return mix_seed(node.prefix() + to_value(chunk)); };
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& other = entry.second;
-    if (is_sole) return other.node != peer.node && turn(other.node) < turn(node_.id());
+    if (is_sole)
+      return other.node != peer.node && candidates_.partial().wants(other.node, chunk) &&
+             turn(other.node) < turn(node_.id());
     return other.has(chunk) && !feeds(now, other);
   });
 }

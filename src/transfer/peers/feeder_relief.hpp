@@ -11,10 +11,12 @@ namespace waggle::transfer {
 class FeederRelief {
  public:
   /// All must outlive the object.
-  FeederRelief(const LocalNode& node, const BlobState& blob, const PeerSet& peers,
-               const TransferProgress& progress, const RelayTimer& timer, SessionTable& sessions)
+  FeederRelief(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
+               const PeerSet& peers, const TransferProgress& progress, const RelayTimer& timer,
+               SessionTable& sessions)
       : node_(node),
         blob_(blob),
+        candidates_(candidates),
         peers_(peers),
         progress_(progress),
         timer_(timer),
@@ -30,6 +32,7 @@ class FeederRelief {
 
   const LocalNode& node_;
   const BlobState& blob_;
+  const CandidateSet& candidates_;
   const PeerSet& peers_;
   const TransferProgress& progress_;
   const RelayTimer& timer_;

@@ -35,7 +35,7 @@ void HaveBatcher::queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Dur
   const bool is_batch_full = pending_.size() * blob_.layout().chunk_bytes() >= tuning_.batch_bytes;
   const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
   if (relayed == nullptr) relayed = find_in(relays_.departing(), chunk);
-  const bool is_everywhere = spread == ChunkSpread::everywhere;
+  const bool is_everywhere = spread == ChunkSpread::everywhere && !is_hurried_;
   const bool is_wide = is_everywhere && relayed != nullptr && relayed->is_wide();
   has_wide_ = has_wide_ || is_wide;
   const Duration delay = is_wide ? beat : is_everywhere ? beat / 5 : tuning_.delay;
@@ -104,7 +104,7 @@ void HaveBatcher::announce(TimePoint now, const NodeId& node,
   };
   HaveMessage message{.tag = blob_.tag(), .chunks = {}};
   for (const ChunkIndex chunk : chunks) {
-    if (peer.has(chunk) && !is_fetcher(chunk)) continue;
+    if (peer.has(chunk) && !is_hurried_ && !is_fetcher(chunk)) continue;
     message.chunks.push_back(chunk);
     if (message.chunks.size() < have_chunks_max) continue;
     out_.send(peer.session, message);

@@ -48,6 +48,8 @@ class HaveBatcher {
   void broadcast_due(TimePoint now);
   /// Sends the full STATE to all peers in place of the pending HAVEs.
   void send_state();
+  /// Readers of ranges get only some chunks unasked, so they should hear of the others at once.
+  void hurry() { is_hurried_ = true; }
   void reset();
 
  private:
@@ -65,6 +67,7 @@ class HaveBatcher {
   std::vector<ChunkIndex> exclusive_;                    ///< only this node has them
   std::map<ChunkIndex, TimePoint> broadcast_deadlines_;  ///< of chunks announced to a few
   std::optional<TimePoint> flush_at_;
+  bool is_hurried_ = false;
   bool has_wide_ = false;
 };
 

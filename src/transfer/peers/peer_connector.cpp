@@ -28,7 +28,7 @@ PeerConnector::PeerConnector(const LocalNode& node, const BlobState& blob, Pendi
 
 void PeerConnector::fill(TimePoint now, bool spares_holders) {
   const std::size_t used = peers_.outgoing_count() + (spares_holders ? 1 : 0);  // one for later
-  if (used >= limits::swarm_peers_out) return;
+  if (used >= peers_.outgoing_max()) return;
   std::vector<NodeId> holders;
   std::vector<NodeId> wanters;
   for (const auto& [node, candidate] : candidates_.all()) {
@@ -38,8 +38,10 @@ void PeerConnector::fill(TimePoint now, bool spares_holders) {
   if (holders.empty() && wanters.empty()) return;
   candidates_.rank(holders, wanters);
   // Half of each kind if possible: a full index must not herd all nodes to the first holder.
-  const std::size_t room = limits::swarm_peers_out - used;
-  const std::size_t holder_room = room - std::min(wanters.size(), room / 2);
+  const std::size_t room = peers_.outgoing_max() - used;
+  const std::size_t holder_room =
+      std::min(room - std::min(wanters.size(), room / 2),
+               limits::swarm_peers_out - std::min(used, limits::swarm_peers_out - 1));
   holders.resize(std::min(holders.size(), holder_room));
   wanters.resize(std::min(wanters.size(), room - holders.size()));
   for (const NodeId& node : holders) connect(now, node);
@@ -55,7 +57,7 @@ void PeerConnector::replace_worst(TimePoint now) {
   for (const NodeId& node : silent) suspend(now, node);
   if (now < replace_at_) return;
   replace_at_ = now + tuning().replace_period;
-  if (peers_.outgoing_count() < limits::swarm_peers_out) return;
+  if (peers_.outgoing_count() < peers_.outgoing_max()) return;
   const SwarmPeer* worst = nullptr;
   for (const auto& [node, peer] : peers_.all()) {
     if (!peer.outgoing || !peer.rate.rate()) continue;

@@ -207,8 +207,8 @@ void PeerSet::check_invariants() const {
       recount.add(peer.have);
     }
   }
-  WAGGLE_ASSERT(peers_.size() - outgoing_count() <= limits::swarm_peers_in_max);
-  WAGGLE_ASSERT(peers_.size() <= limits::swarm_peers_in_max + limits::swarm_peers_out);
+  WAGGLE_ASSERT(peers_.size() - outgoing_count() <= limits::swarm_peers_in_max * breadth_);
+  WAGGLE_ASSERT(peers_.size() <= limits::swarm_peers_in_max * breadth_ + outgoing_max());
   if (blob_.size()) WAGGLE_ASSERT(recount == availability_);
 }
 

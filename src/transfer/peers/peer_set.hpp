@@ -127,8 +127,11 @@ class PeerSet {
   /// Counted peers that do not have the complete blob.
   [[nodiscard]] std::size_t partial_count() const;
   [[nodiscard]] bool has_room_for_incoming() const {
-    return peers_.size() - outgoing_count() < limits::swarm_peers_in_max;
+    return peers_.size() - outgoing_count() < limits::swarm_peers_in_max * breadth_;
   }
+  [[nodiscard]] std::size_t outgoing_max() const { return limits::swarm_peers_out * breadth_; }
+  /// See SwarmTuning::Peers::slices_factor.
+  void widen() { breadth_ = tuning().slices_factor; }
   [[nodiscard]] bool any_has_chunks() const;
   /// Unlike SwarmPeer::has, this heeds a ban that the swarm has not applied yet.
   [[nodiscard]] bool can_supply(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
@@ -153,6 +156,7 @@ class PeerSet {
 
   std::map<NodeId, SwarmPeer> peers_;
   Availability availability_;
+  std::size_t breadth_ = 1;
 };
 
 }  // namespace waggle::transfer

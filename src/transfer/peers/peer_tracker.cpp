@@ -51,10 +51,22 @@ void PeerTracker::on_have(TimePoint now, SessionId session, const NodeId& node,
     // A chunk that other peers had before this node joined is not on its way here.
     const bool is_fresh = !peers_.availability().is_spreading(chunk) || arriving != nullptr;
     if (!peers_.add_chunk(node, chunk)) continue;
-    fetches_.window().arrived(now, node, chunk);
-    if (is_fresh && !blob_.has(chunk)) timer_.chunk_announced(now, chunk);
+    if (!candidates_.partial().contains(node)) fetches_.window().arrived(now, node, chunk);
+    const bool is_for_this_node = !candidates_.has_holders() || candidates_.is_in_own_group(node);
+    if (is_fresh && is_for_this_node && !blob_.has(chunk)) timer_.chunk_announced(now, chunk);
   }
   haves_.broadcast_due(now);
+}
+
+void PeerTracker::mark_laggards() {
+  if (!candidates_.partial().has_slice_readers() || !blob_.size()) return;
+  std::size_t fetched = 0;
+  for (std::uint32_t i = 0; i < blob_.layout().chunk_count(); ++i) {
+    if (blob_.have().test(i) || peers_.availability().is_spreading(ChunkIndex{i})) ++fetched;
+  }
+  for (const auto& [node, peer] : peers_.all())
+    candidates_.set_behind(
+        node, !candidates_.partial().contains(node) && peer.have.count() < fetched / 4);
 }
 
 void PeerTracker::assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk) {

@@ -41,6 +41,11 @@ class PeerTracker {
   /// Acts as if the node had sent a HAVE for the chunk, if it is a peer.
   void assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk);
 
+  /// Readers of slices fetch at once, and together faster than one link carries. Marks the wanters
+  /// of the whole blob that have under a quarter of what there is; pushes would only queue for
+  /// them.
+  void mark_laggards();
+
  private:
   const BlobState& blob_;
   PendingWork& work_;

@@ -22,12 +22,14 @@ bool Leases::is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const 
   return request != requests_.end() && request->second.state == state;
 }
 
-std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRun run) {
+std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRun run,
+                                        bool is_patient) {
   if (!requests_.contains({blob.tag, run.first})) {
     const NodeId registrar = registrar_of_(blob.digest);
     const bool is_silent = silent_.contains(registrar);
     if (!is_silent)
-      requests_[{blob.tag, run.first}] = {State::asked, registrar, now + tuning_.answer_timeout};
+      requests_[{blob.tag, run.first}] = {State::asked, registrar, now + tuning_.answer_timeout,
+                                          run.end, is_patient ? tuning_.patient_repeats : 0};
     tell(now, registrar, {LeaseMessage::Kind::ask, blob.tag, run});
     if (is_silent) return run;
   }
@@ -71,6 +73,11 @@ void Leases::handle_timeout(TimePoint now) {
   table_.sweep(now);
   for (auto it = requests_.begin(); it != requests_.end();) {
     const auto [tag, chunk] = it->first;
+    if (Request& late = it->second; late.until <= now && late.repeats > 0) {
+      --late.repeats;
+      late.until = now + tuning_.answer_timeout;
+      tell(now, late.registrar, {LeaseMessage::Kind::ask, tag, {chunk, late.end}});
+    }
     const Request request = it->second;
     it = request.until <= now ? requests_.erase(it) : std::next(it);
     if (request.until > now) continue;

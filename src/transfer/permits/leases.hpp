@@ -38,7 +38,8 @@ class Leases {
   /// Returns the leading chunks of `run` that this node may fetch now; the caller must fetch them.
   /// Returns nullopt while the answer is pending or the first chunk is denied: call again after the
   /// next input. @pre `run` has 1..lease_chunks_max chunks
-  [[nodiscard]] std::optional<ChunkRun> acquire(TimePoint now, const Blob& blob, ChunkRun run);
+  [[nodiscard]] std::optional<ChunkRun> acquire(TimePoint now, const Blob& blob, ChunkRun run,
+                                                bool is_patient = false);
   /// Due every renew_period while `run` is being fetched. An empty run is ignored.
   void renew(TimePoint now, const Blob& blob, ChunkRun run);
   /// The fetch of `run` ended early. An empty run is ignored.
@@ -58,6 +59,8 @@ class Leases {
     State state = State::asked;
     NodeId registrar;
     TimePoint until{};
+    std::uint32_t end = 0;      ///< of the run that was asked for
+    std::uint32_t repeats = 0;  ///< left
   };
   void tell(TimePoint now, const NodeId& to, const LeaseMessage& message);
   [[nodiscard]] bool is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const;

@@ -7,6 +7,7 @@
 #include "content/origin_pace.hpp"
 #include "transfer/permits/concurrency_limit.hpp"
 #include "transfer/permits/permits_tuning.hpp"
+#include "transfer/permits/segment_queue.hpp"
 #include "transfer/permits/throughput_meter.hpp"
 
 #include <cstddef>
@@ -64,6 +65,8 @@ class OriginWindow {
   /// Whether a swarm asks for claims or holds some. Returns false if too many swarms do so already:
   /// their claims would only wait for room, and cost messages meanwhile.
   bool set_claiming(SwarmId swarm, bool is_claiming);
+
+  [[nodiscard]] SegmentQueue& segments() { return segments_; }
 
   /// True if a blob without a request may start one.
   /// @param promised  requests that are admitted but not open yet
@@ -137,6 +140,7 @@ class OriginWindow {
   const std::uint32_t requests_max_;
   ThroughputMeter meter_;
   ConcurrencyLimit limit_;
+  SegmentQueue segments_;
   std::map<FetchId, Open> open_;
   std::set<SwarmId> starving_, claiming_;
   std::size_t bulk_ = 0, receiving_ = 0;  ///< bulk requests, and those of them that are answered

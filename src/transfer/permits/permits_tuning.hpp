@@ -105,6 +105,8 @@ struct LeaseTuning {
   /// After this time the node fetches without a lease: a reader is blocked, and leases only save
   /// upstream bytes.
   Duration answer_timeout = std::chrono::milliseconds(100);
+  /// A reader of slices asks so many more times, because full links delay and drop datagrams.
+  std::uint32_t patient_repeats = 5;
   /// How long a denial or an unused grant is kept; then the node asks again or releases the lease.
   Duration answer_ttl = std::chrono::milliseconds(100);
 };

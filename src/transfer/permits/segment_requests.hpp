@@ -1,5 +1,6 @@
-// Origin requests for segments of objects. No swarm makes them, since their digest is unknown, but
-// they share the origin's window and the host's permits with the swarms' requests.
+// Requests for objects that no swarm makes: the first one, which tells the version, and those for
+// one client alone. They share the origin's window and the host's permits with the swarms'
+// requests.
 #pragma once
 
 #include "transfer/claims/claims.hpp"
@@ -28,14 +29,11 @@ class SegmentRequests {
   void answered(TimePoint now, FetchId id, const FetchHead& head);
   void received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind);
   void ended(TimePoint now, FetchId id, const FetchEnd& end);
-  /// Starts the requests that have room and a permit, and cancels those that do harm.
+  /// Starts the requests that have room and a permit.
   void settle(TimePoint now);
 
-  /// How many more requests may be asked for without having to wait for room.
-  [[nodiscard]] std::size_t room(TimePoint now, const std::string& origin);
-
  private:
-  enum class State : std::uint8_t { queued, awaits_permit, open, canceled };
+  enum class State : std::uint8_t { queued, awaits_permit, open };
   struct Entry {
     content::SegmentRequest request;
     std::shared_ptr<OriginWindow> window;
@@ -43,8 +41,9 @@ class SegmentRequests {
     std::uint64_t received = 0;
   };
 
-  [[nodiscard]] static OriginWindow::Request describe(const content::SegmentRequest& request);
-  [[nodiscard]] static PermitId permit_of(FetchId id, const content::SegmentRequest& request);
+  [[nodiscard]] static OriginWindow::Request describe(FetchId id,
+                                                      const content::SegmentRequest& request);
+  [[nodiscard]] static PermitId permit_of(FetchId id);
   [[nodiscard]] bool has_room(TimePoint now, const Entry& entry) const;
   void open(TimePoint now, FetchId id, Entry& entry);
 

@@ -38,7 +38,7 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
   const std::uint32_t step = out_.sessions().relay_frame_bytes();
   if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
   if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
-  relays_.narrow(chunk);
+  relays_.narrow(chunk)->asked.insert(peer.session);  // the answer counts even after a BUSY
   if (peer.all && !list_.has_links()) list_.request(now, peer);
   if (is_requested(chunk, block, TimePoint::min())) ++out_.stats().hedges_peer;
   Request& added = requests_.emplace_back(Request{peer.session, chunk, block, now});

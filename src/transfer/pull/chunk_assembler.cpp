@@ -56,6 +56,13 @@ void ChunkAssembler::cancel_all_sources(ChunkIndex chunk) {
   for (const SessionId source : downloads_.sources_of(chunk)) cancel(source, chunk);
 }
 
+void ChunkAssembler::cancel_pulls(ChunkIndex chunk) {
+  for (const SessionId source : downloads_.sources_of(chunk)) {
+    if (source != relay_source && find(source, chunk)->state != Download::State::verifying)
+      cancel(source, chunk);
+  }
+}
+
 void ChunkAssembler::drop_all() {
   while (!downloads_.empty()) {
     const auto [source, chunk] = downloads_.all().begin()->first;

@@ -37,6 +37,8 @@ class ChunkAssembler {
   /// Like drop(), and sends CANCEL if blocks are outstanding. @pre the download exists
   void cancel(SessionId source, ChunkIndex chunk);
   void cancel_all_sources(ChunkIndex chunk);
+  /// The same, except for the relay and for downloads that are complete.
+  void cancel_pulls(ChunkIndex chunk);
   /// Drops the session's downloads for which `matches(chunk, download)` is true. Keeps the chunks
   /// that the driver is already hashing, because all their bytes are here.
   void drop_if(SessionId session, const auto& matches) {

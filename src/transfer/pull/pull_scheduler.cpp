@@ -41,8 +41,19 @@ void PullScheduler::run(TimePoint now, bool has_readers) {
   }
 }
 
+bool PullScheduler::is_saturated() const {
+  if (peers_.outgoing_max() == limits::swarm_peers_out) return false;
+  std::uint64_t bytes = 0;
+  for (const auto& [key, download] : assembler_.downloads().all()) {
+    if (key.first != relay_source && download.state == Download::State::active)
+      bytes += download.size;
+  }
+  return bytes > limits::MiB && progress_.time_for(bytes) > progress_.beat();
+}
+
 bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
   if (peer.all && seeding_.spares_holders(now)) return false;
+  if (peer.all && !list_.has_links()) list_.request(now, peer);
   const bool takes_share = peer.all && seeding_.takes_share();
   const auto pull_only = takes_share ? selector_.pick_pull_only(now, peer) : std::nullopt;
   const bool is_sole_seeder = peer.all && peers_.availability().complete() == 1;
@@ -50,8 +61,7 @@ bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
   if (takes_share && !pull_only) return striper_.request_share(now, peer);
   if (!takes_share && striper_.has_requests(peer)) return false;
   selector_.begin(now);
-  if (gatherer_.gather(now, peer) || !selector_.has_room(now, peer)) return false;
-  if (peer.all && !list_.has_links()) list_.request(now, peer);
+  if (gatherer_.gather(now, peer) || !selector_.has_room(now, peer) || is_saturated()) return false;
   const auto chunk = pull_only ? pull_only : selector_.pick(now, peer);
   if (!chunk) {
     // No other node fills the chunk of the random first block, so it is completed last.

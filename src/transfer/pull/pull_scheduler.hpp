@@ -31,6 +31,8 @@ class PullScheduler {
  private:
   /// Returns true if the peer got more to do and may take still more.
   bool assign_work(TimePoint now, const SwarmPeer& peer);
+  /// True if, with the many peers among readers of slices, the open requests fill this node's link.
+  [[nodiscard]] bool is_saturated() const;
 
   PendingWork& work_;
   const PeerSet& peers_;

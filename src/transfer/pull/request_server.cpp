@@ -42,11 +42,12 @@ void RequestServer::on_request(TimePoint now, SessionId session, const NodeId& n
   // Bytes of an unproven blob go out only with a statement that the receiver can check.
   const bool by_list = !message.crec_wanted && verifier_.is_verified_by_list(chunk);
   const bool needs_crec =
-      message.crec_wanted || !(blob_.is_proven() || layout.chunk_count() == 1 || by_list);
+      message.crec_wanted || !(blob_.is_proven() || blob_.is_own_link() || by_list);
   if (needs_crec && verifier_.crec(chunk) == nullptr) return reject(chunk, RejectReason::no_proof);
   const Session& asker = *out_.sessions().find(session);
   const bool would_go_twice = relays_.is_pushed(now, chunk, hop_name(node)) &&
-                              out_.sessions().has_relay_backlog(now, tuning().backlog_max);
+                              (candidates_.partial().contains(node) ||
+                               out_.sessions().has_relay_backlog(now, tuning().backlog_max));
   if (would_go_twice || (!asker.is_served() && is_busy_fetching(now, chunk, node)))
     return out_.send(session, BusyMessage{blob_.tag(), busy_retry_ms(asker)});
   if (!out_.admit_request(now, session, message, layout.chunk_size(chunk))) return;

@@ -17,7 +17,7 @@ SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const Rea
                          const PeerSet& peers, ChunkAssembler& assembler,
                          const TransferProgress& progress, const RelayTable& relays,
                          const RelayTopology& topology, SeedingPolicy& seeding,
-                         BlockRequests& blocks, Prng& prng)
+                         BlockRequests& blocks, Leases& leases, PendingWork& work, Prng& prng)
     : node_(node),
       blob_(blob),
       readers_(readers),
@@ -28,9 +28,12 @@ SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const Rea
       topology_(topology),
       seeding_(seeding),
       blocks_(blocks),
-      prng_(prng) {}
+      work_(work),
+      prng_(prng),
+      leased_(blob, leases) {}
 
 bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
+  if (readers_.are_sparse()) return request_leased(now, seeder);
   cancel_whole_chunks(seeder);
   // The blocks that the first chunks need do not wait for the random one.
   const bool is_random_pending = random_block_at_ &&
@@ -51,6 +54,51 @@ bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
   if (by_chunks && !relays_.arriving().contains(next->first))
     return blocks_.request_chunk(now, seeder, next->first, width);
   return blocks_.request(now, seeder, next->first, next->second);
+}
+
+bool SeedStriper::request_leased(TimePoint now, const SwarmPeer& seeder) {
+  leased_.renew(now, [this](ChunkIndex chunk) {
+    return blob_.contains(chunk) && !blob_.has(chunk) && readers_.wants(chunk);
+  });
+  const BlobLayout& layout = blob_.layout();
+  const auto ahead_bytes = static_cast<std::uint64_t>(
+      seeder.rate.rate().value_or(0) * to_seconds(node_.tuning().pulls.pipeline_time));
+  if (blocks_.count(seeder.session) >= std::max(ahead_bytes, limits::chunk_bytes_min) / block_bytes)
+    return false;
+  std::optional<ChunkRun> untaken;
+  for (auto i = readers_.next_wanted(0); i; i = readers_.next_wanted(*i + 1)) {
+    const ChunkIndex chunk{*i};
+    const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+    const bool is_own = leased_.contains(chunk) && !seeder.unprovable.test(*i) &&
+                        (relayed != nullptr || assembler_.is_unassigned(chunk));
+    for (std::size_t block = 0; is_own && block < stripe_count(layout, chunk); ++block) {
+      const bool is_here = relayed != nullptr &&
+                           relayed->received_of_block(block) == stripe_length(layout, chunk, block);
+      if (is_here || blocks_.is_requested(chunk, block)) continue;
+      return blocks_.request(now, seeder, chunk, block);
+    }
+    const bool extends = untaken && untaken->end == *i &&
+                         (*i - untaken->first + 1) * layout.chunk_bytes() <=
+                             std::min(ahead_bytes, limits::extent_bytes);
+    if (is_own || (untaken && !extends) || !is_untaken(now, seeder, chunk)) continue;
+    untaken = {untaken ? untaken->first : *i, *i + 1};
+  }
+  if (!untaken) return false;
+  if (leased_.acquire(now, *untaken) || leased_.is_denied(ChunkIndex{untaken->first})) return true;
+  work_.wake_peer(seeder.node);  // for the answer
+  return false;
+}
+
+bool SeedStriper::is_untaken(TimePoint now, const SwarmPeer& seeder, ChunkIndex chunk) const {
+  if (seeder.unprovable.test(to_value(chunk)) || relays_.is_pull_only(chunk) ||
+      leased_.is_denied(chunk) || leased_.contains(chunk))
+    return false;
+  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  if (relayed != nullptr ? now - relayed->touched < tuning().silence_max
+                         : !assembler_.is_unassigned(chunk))
+    return false;
+  return !peers_.availability().is_spreading(chunk) ||
+         (relayed == nullptr && stalled_for(now, chunk) >= tuning().silence_max);
 }
 
 // The takers need not agree on this. A chunk's first stripe shows how that chunk is divided, and a
@@ -101,7 +149,8 @@ bool SeedStriper::is_too_far_ahead(std::size_t chunks) const {
 Duration SeedStriper::stalled_for(TimePoint now, ChunkIndex chunk) const {
   TimePoint since = own_share_done_at_.value_or(now);
   for (const auto& [id, reader] : readers_.all()) {
-    if (readers_.next_chunk(reader) == chunk) since = std::min(since, reader.waiting_since);
+    if (!reader.is_ahead && readers_.next_chunk(reader) == chunk)
+      since = std::min(since, reader.waiting_since);
   }
   if (const RelayedChunk* relayed = find_in(relays_.arriving(), chunk))
     since = std::max(since, relayed->touched);
@@ -119,8 +168,8 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
   std::optional<std::pair<ChunkIndex, std::size_t>> found;
   std::size_t found_place = SIZE_MAX;
   std::optional<std::size_t> first;
-  for (auto i = blob_.have().find(false); i; i = blob_.have().find(false, *i + 1)) {
-    const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+  for (auto i = readers_.next_wanted(0); i; i = readers_.next_wanted(*i + 1)) {
+    const ChunkIndex chunk{*i};
     if (seeder.unprovable.test(*i)) continue;  // it rejected the chunk
     const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
     if (relayed == nullptr && (!assembler_.is_unassigned(chunk) || relays_.is_pull_only(chunk)))

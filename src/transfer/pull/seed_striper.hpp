@@ -8,6 +8,7 @@
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
+#include "transfer/pull/leased_shares.hpp"
 #include "transfer/pull/seeding_policy.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_topology.hpp"
@@ -28,7 +29,7 @@ class SeedStriper {
   SeedStriper(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
               const PeerSet& peers, ChunkAssembler& assembler, const TransferProgress& progress,
               const RelayTable& relays, const RelayTopology& topology, SeedingPolicy& seeding,
-              BlockRequests& blocks, Prng& prng);
+              BlockRequests& blocks, Leases& leases, PendingWork& work, Prng& prng);
 
   /// Requests the next block or chunk from the seeder. Returns false if none is due.
   bool request_share(TimePoint now, const SwarmPeer& seeder);
@@ -44,6 +45,10 @@ class SeedStriper {
   [[nodiscard]] bool takes_chunks(const SwarmPeer& seeder);
   /// @param chunks  from the first chunk that is still to come
   [[nodiscard]] bool is_too_far_ahead(std::size_t chunks) const;
+  /// request_share() for a reader of ranges.
+  bool request_leased(TimePoint now, const SwarmPeer& seeder);
+  /// True if only holders have the chunk, and no node is known to be taking it.
+  [[nodiscard]] bool is_untaken(TimePoint now, const SwarmPeer& seeder, ChunkIndex chunk) const;
   void cancel_whole_chunks(const SwarmPeer& seeder);
   /// How long nothing of the chunk has come while a reader waited for it or the own share was done.
   [[nodiscard]] Duration stalled_for(TimePoint now, ChunkIndex chunk) const;
@@ -63,7 +68,9 @@ class SeedStriper {
   const RelayTopology& topology_;
   SeedingPolicy& seeding_;
   BlockRequests& blocks_;
+  PendingWork& work_;
   Prng& prng_;
+  LeasedShares leased_;
 
   std::optional<TimePoint> own_share_done_at_;  ///< no block of it has been open since
   std::optional<TimePoint> random_block_at_;

@@ -20,13 +20,13 @@ SeedingPolicy::SeedingPolicy(const LocalNode& node, const BlobState& blob, const
       timer_(timer) {}
 
 bool SeedingPolicy::is_striped() {
-  if (!blob_.may_relay() || verifier_.is_cold_pull()) return false;
+  if (!blob_.may_relay() || (verifier_.is_cold_pull() && !readers_.are_slicing())) return false;
   candidates_.refresh_row();
   return candidates_.wanters_outnumber_holders(peers_.availability().complete());
 }
 
 std::size_t SeedingPolicy::taker_count() const {
-  const std::size_t all = candidates_.row().size() + 1;
+  const std::size_t all = candidates_.own_group().others + 1;
   return node_.is_cluster_large() ? std::min(all, limits::share_takers_max) : all;
 }
 
@@ -46,7 +46,8 @@ bool SeedingPolicy::spares_holders(TimePoint now) {
 }
 
 bool SeedingPolicy::is_quiet(TimePoint now) {
-  if (!watching_since_) watching_since_ = now;
+  // The takers may be busy with their shares of other blobs.
+  if (!watching_since_ || timer_.is_link_shared()) watching_since_ = now;
   const auto& last_stripe = timer_.last_stripe();
   return last_stripe ? now - std::max(*last_stripe, *watching_since_) >= tuning().silence_max
                      : now - *watching_since_ >= tuning().first_silence_max;

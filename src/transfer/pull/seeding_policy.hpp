@@ -32,8 +32,10 @@ class SeedingPolicy {
   /// sessions for them all, so in a large cluster only the first few by id do.
   [[nodiscard]] std::size_t taker_count() const;
   /// This node's place in the rotation.
-  [[nodiscard]] std::size_t rank() const { return candidates_.row().rank(); }
-  [[nodiscard]] bool takes_share() { return is_striped() && rank() < taker_count(); }
+  [[nodiscard]] std::size_t rank() const { return candidates_.own_group().rank; }
+  [[nodiscard]] bool takes_share() {
+    return is_striped() && (readers_.are_sparse() || rank() < taker_count());
+  }
   /// False if a taker is of a release that divides by blocks only.
   [[nodiscard]] bool can_all_take_chunks() const;
   /// How long a share may stall before the next node in the rotation takes it.

@@ -47,7 +47,7 @@ bool HeadAttestation::is_current() const {
 }
 
 void HeadAttestation::send(TimePoint now) {
-  if (is_own()) topology_.cover_wanters(now, route_, 0);
+  if (is_own()) topology_.cover_wanters(now, route_, ChunkIndex{0});
   for (RelayBranch& branch : route_.branches) {
     if (branch.to) continue;
     branch.to = topology_.next_session(now, branch);

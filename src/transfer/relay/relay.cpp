@@ -94,9 +94,12 @@ void RelayRow::set_others(std::vector<NodeId> others) {
 }
 
 // Were slow nodes to keep their places, their work would go to the same few in every round.
-std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow) const {
+std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow,
+                                    const Filter& takes) const {
   std::vector<HopName> fit, slow;
-  for (const NodeId& node : row_) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
+  for (const NodeId& node : row_) {
+    if (!takes || takes(node)) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
+  }
   if (fit.empty()) fit.swap(slow);
   const std::size_t size = std::min(fit.size(), limits::relay_hops_max);
   if (size == 0) return {};

@@ -321,6 +321,7 @@ class RelayRow {
   /// Equal numbers for nodes of one zone.
   using ZoneOf = std::function<std::uint64_t(const NodeId&)>;
   using IsSlow = std::function<bool(HopName)>;
+  using Filter = std::function<bool(const NodeId&)>;
 
   RelayRow(
       const SwarmTag& tag, const NodeId& self, ZoneOf zone_of = [](const NodeId&) { return 0; },
@@ -329,7 +330,9 @@ class RelayRow {
   /// The others, sorted. O(others), and a sort where there are zones.
   void set_others(std::vector<NodeId> others);
   [[nodiscard]] std::size_t size() const { return others_.size(); }
-  /// Another one whenever the others are.
+  /// What one of the others wants has changed.
+  void touch() { ++version_; }
+  /// Changes whenever the others do, or what they want.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// All others, sorted by id.
   [[nodiscard]] std::span<const NodeId> others() const { return others_; }
@@ -340,8 +343,10 @@ class RelayRow {
   /// To whom the stripe with this number in the blob goes, at most limits::relay_hops_max: the one
   /// that gets it from this node, and then a list for split_hops(). O(others)
   /// @param is_slow  these come last, and have no turns while the others are enough
+  /// @param takes  empty, or true for the nodes that the stripe is for
   [[nodiscard]] std::vector<HopName> hops(
-      std::uint64_t stripe, const IsSlow& is_slow = [](HopName) { return false; }) const;
+      std::uint64_t stripe, const IsSlow& is_slow = [](HopName) { return false; },
+      const Filter& takes = {}) const;
   /// Those that most of this node's stripes come from or go to, at most six.
   [[nodiscard]] std::vector<NodeId> neighbours() const;
 

@@ -49,6 +49,7 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
       relayed.source == stored_source ? std::nullopt : std::optional(relayed.source);
   for (RelayBranch& branch : stripe.branches) {
     if (!branch.to) {
+      std::erase_if(branch.rest, [&](HopName hop) { return is_served(hop, chunk); });
       if (branch.rest.empty() && !branch.by_group) continue;
       if (!branch.rest.empty() && topology_.awaits_session(now, branch.rest.front())) continue;
       branch.to = topology_.next_session(now, branch, relayed.stripe_bytes);
@@ -61,7 +62,10 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
       vouches_.flush(*branch.to);
     }
     if (branch.sent >= stripe.received) continue;
-    if (out_.sessions().find(*branch.to) == nullptr) continue;  // rerouted later
+    const Session* session = out_.sessions().find(*branch.to);
+    if (session == nullptr) continue;  // rerouted later
+    if (branch.rest.empty() && is_served(hop_name(session->peer), chunk))
+      branch.sent = stripe.received;
     const std::uint32_t most =
         branch.by_group ? frame_bytes : frame_bytes_max(relayed.stripe_bytes);
     while (branch.sent < stripe.received) {
@@ -88,6 +92,7 @@ void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& messa
       stripe_length(blob_.layout(), message.chunk, message.offset / width, width);
   const std::uint32_t step = frame_bytes_max(width);
   for (RelayBranch& branch : topology_.split(now, message.next, width)) {
+    std::erase_if(branch.rest, [&](HopName hop) { return is_served(hop, message.chunk); });
     const auto to = topology_.next_hop(now, branch.rest, width);
     if (!to) continue;
     const std::uint32_t serial = relays_.new_serial();
@@ -119,7 +124,8 @@ void RelayForwarder::route_requested(SessionId session, ChunkIndex chunk, std::s
   if (sender != nullptr && stripe.told.empty() && peers_.availability().is_spreading(chunk))
     stripe.repaired_by = sender->peer;
   if (row.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
-    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes));
+    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes),
+                         topology_.wanters_of(chunk, true));
 }
 
 std::vector<RelayBranch> RelayForwarder::pass_on(TimePoint now, const CrecMessage& message) {
@@ -181,7 +187,8 @@ void RelayForwarder::retry(TimePoint now, ChunkIndex chunk, RelayedChunk& relaye
   if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
   for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
     const RelayStripe& stripe = relayed.stripes[i];
-    const bool is_past = !is_young && !stripe.is_unsent() && !stripe.cast_at;
+    const bool was_unwanted = stripe.told.empty() && !stripe.branches.empty();
+    const bool is_past = !is_young && (was_unwanted || !stripe.is_unsent()) && !stripe.cast_at;
     if (relayed.is_own && !is_past) topology_.cover_wanters(now, chunk, i, relayed);
     forward(now, chunk, i, relayed);
   }
@@ -239,15 +246,11 @@ void RelayForwarder::cover_late_joiners(TimePoint now) {
 void RelayForwarder::reroute(TimePoint now, SessionId session, std::optional<HopName> closed_hop) {
   for (const auto& [chunk, relayed] : relays_.forwardable(true)) {
     // A node that is done closes its sessions, and needs none of its chunks again.
-    const auto has_chunk = [&, chunk = chunk](HopName hop) {
-      const NodeId* node = candidates_.named(hop);
-      const SwarmPeer* peer = node == nullptr ? nullptr : peers_.find(*node);
-      return peer != nullptr && peer->has(chunk);
-    };
+    const auto is_done = [this, chunk = chunk](HopName hop) { return has_chunk(hop, chunk); };
     for (std::size_t i = 0; i < relayed->stripes.size(); ++i) {
       RelayStripe& stripe = relayed->stripes[i];
       if (!stripe.cut(session, closed_hop)) continue;
-      for (RelayBranch& branch : stripe.branches) std::erase_if(branch.rest, has_chunk);
+      for (RelayBranch& branch : stripe.branches) std::erase_if(branch.rest, is_done);
       forward(now, chunk, i, *relayed);
     }
     if (closed_hop && relayed->proof.cut(session, closed_hop)) forward_crec(now, chunk, *relayed);
@@ -267,6 +270,16 @@ void RelayForwarder::bypass_slow_hop(TimePoint now, const NodeId& node) {
   }
 }
 
+bool RelayForwarder::has_chunk(HopName hop, ChunkIndex chunk) const {
+  const NodeId* node = candidates_.named(hop);
+  const SwarmPeer* peer = node == nullptr ? nullptr : peers_.find(*node);
+  return peer != nullptr && peer->has(chunk);
+}
+
+bool RelayForwarder::is_served(HopName hop, ChunkIndex chunk) const {
+  return candidates_.partial().has_slice_readers() && has_chunk(hop, chunk);
+}
+
 std::uint32_t RelayForwarder::frame_bytes_max(std::uint32_t stripe_bytes) const {
   return stripe_bytes > block_bytes ? stripe_bytes : out_.sessions().relay_frame_bytes();
 }
@@ -280,7 +293,7 @@ void RelayForwarder::send_frame(TimePoint now, SendBlock block) {
 void RelayForwarder::forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
   const OwnCrec* own = verifier_.crec(chunk);
   if (candidates_.row().size() == 0 || own == nullptr) return;
-  if (relayed.is_own) topology_.cover_wanters(now, relayed.proof, to_value(chunk));
+  if (relayed.is_own) topology_.cover_wanters(now, relayed.proof, chunk);
   if (!relayed.proof.waits() || chunk_hash(relayed.blocks) != own->crec.hash) return;
   for (RelayBranch& branch : relayed.proof.branches) {
     if (branch.to) continue;

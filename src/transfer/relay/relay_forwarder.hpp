@@ -68,6 +68,10 @@ class RelayForwarder {
   void reset() { head_.reset(); }
 
  private:
+  /// True if the hop is a peer that has announced the chunk.
+  [[nodiscard]] bool has_chunk(HopName hop, ChunkIndex chunk) const;
+  /// The same among readers of slices. Elsewhere the test would cost more than it saves.
+  [[nodiscard]] bool is_served(HopName hop, ChunkIndex chunk) const;
   void cover_late_joiners(TimePoint now);
   /// For one stored chunk.
   void retry(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);

@@ -34,6 +34,10 @@ void RelaySupervisor::chunk_verified(ChunkIndex chunk, SessionId source, const D
   if (source != relay_source) return;
   WAGGLE_ASSERT(relayed != nullptr);
   vouches_.add(chunk, *relayed);
+  // A node that has sent all of a chunk counts this one among its busy takers until it hears so.
+  for (const SessionId asked : relayed->asked) {
+    if (out_.sessions().find(asked) != nullptr) out_.send(asked, HaveMessage{blob_.tag(), {chunk}});
+  }
   if (!relayed->is_gathered) out_.stats().relayed_bytes += download.size;
 }
 

@@ -76,7 +76,9 @@ Duration RelayTimer::grace(TimePoint now) const {
 
 bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
   if (relays_.failures().contains(chunk) || !blob_.may_relay()) return false;
-  if (blob_.is_provisional() && now - blob_.began() < beat() / 5) return true;  // see peer_counted
+  // See peer_counted().
+  if (blob_.is_provisional() && !readers_.are_partial() && now - blob_.began() < beat() / 5)
+    return true;
   const bool is_relay_over = last_stripe_
                                  ? now - *last_stripe_ >= tuning().relay_lasts && !is_link_shared_
                                  : candidates_.row().size() == 0;
@@ -109,15 +111,18 @@ bool RelayTimer::is_overdue(TimePoint now, TimePoint since) const {
 bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
   return std::ranges::any_of(readers_.all(), [&](const auto& entry) {
     const SwarmReader& reader = entry.second;
-    if (readers_.next_chunk(reader) != chunk) return false;
-    const bool is_lazy_late = reader.lazy && verifier_.is_cold_pull() &&
+    if (reader.is_ahead || readers_.next_chunk(reader) != chunk) return false;
+    const bool is_lazy_late = reader.lazy && readers_.read_ahead() == ReadAhead::eager &&
+                              verifier_.is_cold_pull() &&
                               now - reader.verified_since >= tuning().lazy_starves_after;
     return is_lazy_late || is_overdue(now, reader.verified_since);
   });
 }
 
 bool RelayTimer::was_missed(ChunkIndex chunk) const {
-  if (is_link_shared_ || (first_wide_ && chunk > *first_wide_)) return false;
+  if (is_link_shared_ || candidates_.partial().has_slice_readers() ||
+      (first_wide_ && chunk > *first_wide_))
+    return false;
   const ChunkIndex later{to_value(chunk) + tuning().missed_after_chunks};
   return !relays_.arriving().contains(chunk) && blob_.has(later) &&
          blob_.layout().extent_of(later) == blob_.layout().extent_of(chunk);

@@ -36,7 +36,10 @@ class RelayTimer {
   /// What a lost predecessor had not forwarded will not come, however long the lag has been.
   void session_closed(SessionId session);
   /// A peer has a fresh chunk that is missing here, so its stripes should be on their way.
-  void chunk_announced(TimePoint now, ChunkIndex chunk) { announced_.try_emplace(chunk, now); }
+  void chunk_announced(TimePoint now, ChunkIndex chunk) {
+    if (readers_.is_known_to_want(chunk) || relays_.arriving().contains(chunk))
+      announced_.try_emplace(chunk, now);
+  }
   /// Notes which chunks of the peer's new state are expected as stripes.
   void peer_counted(TimePoint now, const SwarmPeer& peer);
   /// The chunk is here or given up. If it was arriving, its lag is measured.
@@ -57,6 +60,7 @@ class RelayTimer {
     return saw_stripe_within(now, quiet_time());
   }
   [[nodiscard]] bool was_announced_within(TimePoint now, ChunkIndex chunk, Duration span) const;
+  [[nodiscard]] bool is_link_shared() const { return is_link_shared_; }
   [[nodiscard]] Duration beat() const { return progress_.beat(); }
   /// The recent maximum of the time from a peer's HAVE until the chunk is here.
   [[nodiscard]] Duration lag() const { return lag_; }

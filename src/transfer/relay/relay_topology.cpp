@@ -44,8 +44,9 @@ std::uint32_t RelayTopology::stripe_bytes() const {
   const std::uint64_t least = out_.sessions().relayed_in(stripes.time_min);
   if (least < block_bytes) return block_bytes;
   const BlobLayout& layout = blob_.layout();
-  const std::uint64_t usual =
-      std::min(out_.sessions().relayed_in(stripes.time), layout.size() / stripes.per_blob_min);
+  // A segment's last stripes travel beside the next segment's first ones.
+  const std::uint64_t widest = layout.size() / (blob_.is_provisional() ? 1 : stripes.per_blob_min);
+  const std::uint64_t usual = std::min(out_.sessions().relayed_in(stripes.time), widest);
   return width_within(std::min({std::max(least, usual), layout.chunk_bytes(), layout.size()}));
 }
 
@@ -135,38 +136,63 @@ void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
   std::ranges::move(split(now, std::move(more), stripe_bytes), std::back_inserter(stripe.branches));
 }
 
-void RelayTopology::start(TimePoint now, RelayStripe& stripe, std::uint64_t number) {
-  if (!multicast_.is_usable(now)) return start_tree(stripe, number);
+RelayRow::Filter RelayTopology::wanters_of(ChunkIndex chunk, bool is_from_holder) const {
+  if (candidates_.is_all_whole() && !candidates_.partial().has_slice_readers()) return {};
+  return [this, chunk, is_from_holder](const NodeId& node) {
+    // A slow node pulls, in the order of its readers.
+    const PeerCandidate* candidate = candidates_.find(node);
+    if (!is_from_holder && candidates_.partial().has_slice_readers() && candidate != nullptr &&
+        (candidate->slow || candidate->is_behind))
+      return false;
+    return candidates_.partial().wants(node, chunk) &&
+           (!is_from_holder || candidates_.is_in_own_group(node));
+  };
+}
+
+void RelayTopology::start(TimePoint now, RelayStripe& stripe, std::uint64_t number,
+                          const RelayRow::Filter& takes) {
+  // A multicast would fill the links of those who read other slices.
+  if (candidates_.partial().has_slice_readers() || !multicast_.is_usable(now))
+    return start_tree(stripe, number, takes);
   stripe.cast_at = now;
   multicast_.add_listeners(now, stripe);
   stripe.branches.push_back({.rest = {}, .to = {}, .by_group = true});
 }
 
-void RelayTopology::start_tree(RelayStripe& stripe, std::uint64_t number) {
-  RelayBranch branch{
-      candidates_.row().hops(number, [this](HopName hop) { return candidates_.is_slow(hop); }),
-      {},
-      0};
+void RelayTopology::start_tree(RelayStripe& stripe, std::uint64_t number,
+                               const RelayRow::Filter& takes) {
+  RelayBranch branch{candidates_.row().hops(
+                         number, [this](HopName hop) { return candidates_.is_slow(hop); }, takes),
+                     {},
+                     0};
   stripe.told.insert(branch.rest.begin(), branch.rest.end());
-  stripe.branches.push_back(std::move(branch));
+  if (stripe.branches.empty() || !branch.rest.empty()) stripe.branches.push_back(std::move(branch));
 }
 
-void RelayTopology::cover_wanters(TimePoint now, RelayStripe& route, std::uint64_t number) {
-  if (route.told.empty()) return start(now, route, number);
-  add_branch(route, take_late_joiners(now, route));
+void RelayTopology::cover_wanters(TimePoint now, RelayStripe& route, ChunkIndex chunk) {
+  if (route.told.empty()) return start(now, route, to_value(chunk), wanters_of(chunk));
+  add_branch(route, take_late_joiners(now, route, wanters_of(chunk)));
 }
 
 void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t index,
                                   RelayedChunk& relayed) {
   RelayStripe& stripe = relayed.stripes[index];
   const std::uint64_t row = candidates_.row().version();
+  RelayRow::Filter takes = wanters_of(chunk, relayed.source == relay_source);
+  // A node that names a finished chunk has heard of it, and pulls it.
+  if (takes && relayed.source == stored_source) {
+    takes = [this, told = stripe.told](const NodeId& node) {
+      return !candidates_.partial().contains(node) || told.contains(hop_name(node));
+    };
+  }
   if (relayed.is_own && stripe.is_unsent() && std::exchange(stripe.told_row, row) != row) {
     stripe.branches.clear();
     stripe.told.clear();
   }
   if (stripe.told.empty())
-    return start(now, stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes));
-  auto joiners = take_late_joiners(now, stripe);
+    return start(now, stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes),
+                 takes);
+  auto joiners = take_late_joiners(now, stripe, takes);
   if (joiners.empty()) return;
   prng_.shuffle(std::span(joiners));  // the first ones forward it
   const auto helper = random_recipient(now, stripe, joiners);
@@ -210,7 +236,8 @@ void RelayTopology::move_slow_to_leaves(std::vector<HopName>& hops) const {
   }
 }
 
-std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe& stripe) {
+std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe& stripe,
+                                                      const RelayRow::Filter& takes) {
   std::vector<HopName> names;
   // A listener may have heard the stripe before this node learned that it wants the blob.
   if (stripe.cast_at && now - *stripe.cast_at < tuning().wanter_known_after) {
@@ -221,7 +248,7 @@ std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe
   if (stripe.told_row == row.version()) return names;
   for (const NodeId& node : row.others()) {
     if (names.size() == limits::relay_hops_max) return names;
-    if (!stripe.told.insert(hop_name(node)).second) continue;
+    if ((takes && !takes(node)) || !stripe.told.insert(hop_name(node)).second) continue;
     // That news may even come seconds after the node began to listen.
     const bool has_heard =
         stripe.cast_at &&

@@ -52,10 +52,13 @@ class RelayTopology {
                     std::uint32_t stripe_bytes);
   /// Routes a stripe that starts at this node: by multicast if possible, else down a tree.
   /// @param number  the stripe's number in the blob, which selects the tree
-  void start(TimePoint now, RelayStripe& stripe, std::uint64_t number);
-  void start_tree(RelayStripe& stripe, std::uint64_t number);
-  /// Routes an attestation that starts here to all wanters. Late joiners get their own branch.
-  void cover_wanters(TimePoint now, RelayStripe& route, std::uint64_t number);
+  void start(TimePoint now, RelayStripe& stripe, std::uint64_t number,
+             const RelayRow::Filter& takes);
+  void start_tree(RelayStripe& stripe, std::uint64_t number, const RelayRow::Filter& takes);
+  /// The nodes that want the chunk, for these two.
+  [[nodiscard]] RelayRow::Filter wanters_of(ChunkIndex chunk, bool is_from_holder = false) const;
+  /// Routes an attestation that starts here to its wanters. Late joiners get their own branch.
+  void cover_wanters(TimePoint now, RelayStripe& route, ChunkIndex chunk);
   /// The same for a stripe of data. Late joiners get it from an earlier recipient: a copy for each
   /// would fill this node's uplink and delay all that it fetches.
   void cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
@@ -74,7 +77,8 @@ class RelayTopology {
   /// Swaps slow hops that would forward the stripe with the last leaves.
   void move_slow_to_leaves(std::vector<HopName>& hops) const;
   /// Returns the wanters that the stripe was not routed to, and records them as recipients.
-  [[nodiscard]] std::vector<HopName> take_late_joiners(TimePoint now, RelayStripe& stripe);
+  [[nodiscard]] std::vector<HopName> take_late_joiners(TimePoint now, RelayStripe& stripe,
+                                                       const RelayRow::Filter& takes);
   static void add_branch(RelayStripe& stripe, std::vector<HopName> hops);
   /// A random earlier recipient of the stripe that can forward it.
   std::optional<SessionId> random_recipient(TimePoint now, const RelayStripe& stripe,

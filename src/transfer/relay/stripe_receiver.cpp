@@ -146,7 +146,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
   std::optional<BlockBuffer> place;
   if (extends_stripe(*relayed, frame)) {
     relayed->touched = now;
-    progress_.peer_bytes_arrived(now);
+    progress_.block_arrived(now, chunk);
     RelayStripe& stripe = relayed->stripes[index];
     // The bytes that are already here stay untouched: they may be on their way out.
     place = BlockBuffer{blob_.id(), relay_source, stripe.received - within};

@@ -35,6 +35,7 @@ enum class Kind : std::uint8_t {
   reached = 16,
   hear = 17,
   lost = 18,
+  want_ranges = 19,
 };
 
 constexpr MsgLimits message_limits = {.depth = 3,
@@ -145,6 +146,13 @@ class Encoder {
   }
   Bytes operator()(const ReachedMessage& m) {
     begin(4, Kind::reached, m.tag).uint(m.first).bin(joined(m.part));
+    return out_.take();
+  }
+  Bytes operator()(const WantRangesMessage& m) {
+    begin(4, Kind::want_ranges, m.tag).boolean(m.is_in_order);
+    if (!m.runs) return out_.nil().take();
+    out_.array(2 * m.runs->size());
+    for (const ChunkRun& run : *m.runs) out_.uint(run.first).uint(run.end);
     return out_.take();
   }
   Bytes operator()(const HearMessage& m) { return begin(2, Kind::hear, m.tag).take(); }
@@ -342,6 +350,23 @@ HeadMessage get_head(MsgReader& in, const SwarmTag& tag) {
   return m;
 }
 
+WantRangesMessage get_want_ranges(MsgReader& in, const SwarmTag& tag) {
+  const bool is_in_order = in.boolean();
+  if (in.next_is_nil()) return {tag, std::nullopt, is_in_order};
+  std::vector<ChunkRun> runs;
+  MsgReader bounds = in.array();
+  if (bounds.remaining() > 2 * WantRangesMessage::runs_max) bounds.fail(BaseError::limit_exceeded);
+  while (bounds.ok() && bounds.remaining() > 0) {
+    const ChunkRun run{get_u32(bounds, limits::chunks_per_blob_max),
+                       get_u32(bounds, limits::chunks_per_blob_max)};
+    if (run.first >= run.end || (!runs.empty() && run.first < runs.back().end))
+      bounds.fail(BaseError::malformed);
+    runs.push_back(run);
+  }
+  in.merge(bounds);
+  return {tag, std::move(runs), is_in_order};
+}
+
 MidstatesMessage get_midstates(MsgReader& in, const SwarmTag& tag) {
   MidstatesMessage m{.tag = tag};
   m.size = in.uint(limits::blob_bytes_max);
@@ -414,6 +439,8 @@ SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
       const std::uint32_t first = get_u32(in, limits::chunks_per_blob_max - 1);
       return ReachedMessage{tag, first, get_joined<Midstate>(in)};
     }
+    case Kind::want_ranges:
+      return get_want_ranges(in, tag);
     case Kind::hear:
       return HearMessage{tag};
     case Kind::lost:
@@ -430,7 +457,7 @@ Bytes encode(const SessionMessage& message) { return std::visit(Encoder{}, messa
 Result<SessionMessage> decode_session_message(ByteView bytes) {
   if (bytes.size() > limits::control_frame_bytes_max) return BaseError::limit_exceeded;
   MsgReader in = MsgReader::parse(bytes, message_limits);
-  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::lost)));
+  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::want_ranges)));
   const SwarmTag tag{in.bin_array<16>()};
   if (!in.ok()) return in.error();
   SessionMessage message = get_message(kind, in, tag);

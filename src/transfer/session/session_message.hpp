@@ -9,6 +9,7 @@
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "transfer/permits/lease_wire.hpp"
 #include "transfer/relay/relay.hpp"
 
 #include <array>
@@ -184,11 +185,20 @@ struct LostMessage {
   std::vector<std::uint32_t> frames;  ///< positions in the chunk in units of frame_bytes
 };
 
+/// The chunks that the sender lacks and wants. It replaces the sender's earlier statement.
+struct WantRangesMessage {
+  static constexpr std::size_t runs_max = 256;
+
+  SwarmTag tag;
+  std::optional<std::vector<ChunkRun>> runs;  ///< ascending; nullopt: the whole blob
+  bool is_in_order = false;  ///< its ranges so far form one run from the first byte
+};
+
 using SessionMessage =
     std::variant<OpenMessage, StateMessage, HaveMessage, RequestMessage, CancelMessage,
                  RejectMessage, BusyMessage, CrecMessage, GetMidstatesMessage, MidstatesMessage,
                  CloseMessage, VouchMessage, RelayMessage, RelayVouchMessage, HeadMessage,
-                 FollowMessage, ReachedMessage, HearMessage, LostMessage>;
+                 FollowMessage, ReachedMessage, HearMessage, LostMessage, WantRangesMessage>;
 
 inline constexpr std::size_t have_chunks_max = 1024;           ///< per HAVE
 inline constexpr std::uint32_t relay_attempts_max = 16;        ///< later ones are like this one

@@ -53,7 +53,8 @@ void BlobLifecycle::committed(TimePoint now, bool ok) {
   if (!blob_.is_proven() || blob_.is_committed()) return;
   if (!ok) return fail(now, SwarmError::store_failed);
   blob_.mark_committed();
-  held_.withdraw(now, !blob_.is_provisional());
+  // Nodes that do not know the digest yet find a finished segment through its WANT.
+  if (!blob_.is_provisional()) held_.withdraw(now, true);
   haves_.send_state();
 }
 
@@ -85,7 +86,7 @@ void BlobLifecycle::change_size(TimePoint now, std::uint64_t size, bool is_confi
     held_.release_beyond_end(now);
     start_empty();
   }
-  readers_.update_windows();
+  readers_.size_changed();
 }
 
 void BlobLifecycle::start_empty() {

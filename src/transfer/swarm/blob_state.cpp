@@ -68,7 +68,7 @@ bool BlobState::complete_extent(ExtentIndex extent) {
 void BlobState::create_file() {
   close_file(true);
   file_ = {.opens_pending = file_.opens_pending + 1, .is_created = true, .is_open = false};
-  out_.emit(CreateBlob{name_.id, name_.key, *size_, is_small() || is_provisional_});
+  out_.emit(CreateBlob{name_.id, name_.key, *size_, !has_journal(), plan_ != Plan::none});
   work_.sources_changed();
 }
 

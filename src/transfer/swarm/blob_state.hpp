@@ -83,6 +83,8 @@ class BlobState {
   [[nodiscard]] bool trusts_only_own_fetches() const { return trust_ == Trust::own_fetches_only; }
   /// True if some chunk since the last clear_chunks() did not come straight from the origin.
   [[nodiscard]] bool has_foreign_chunks() const { return has_foreign_chunks_; }
+  /// True if the digest itself proves the only chunk.
+  [[nodiscard]] bool is_own_link() const { return layout_.chunk_count() == 1 && !is_provisional_; }
   /// True for less than one block, which is not worth a relay, a signature or a journal.
   [[nodiscard]] bool is_small() const { return size_ && *size_ < block_bytes; }
   /// True if chunks may travel as relayed stripes. False while the size is unknown.
@@ -98,6 +100,12 @@ class BlobState {
   /// Marks the extent as done if all its chunks are here. Returns true the first time.
   bool complete_extent(ExtentIndex extent);
 
+  /// This node is going to fetch a provisional blob, or ranges of it. Ranges need a journal,
+  /// because they may never add up to a blob.
+  void plan_first_copy(bool is_partial) { plan_ = is_partial ? Plan::ranges : Plan::first_copy; }
+  [[nodiscard]] bool has_journal() const {
+    return !is_small() && (!is_provisional_ || plan_ == Plan::ranges);
+  }
   /// Asks the driver for the partial file, and discards an earlier one.
   void create_file();
   /// Counts the driver's answer to create_file(). Returns false if it concerns a discarded file.
@@ -117,6 +125,8 @@ class BlobState {
  private:
   /// Which evidence for a chunk is accepted. Each digest mismatch lowers it by one step.
   enum class Trust : std::uint8_t { attestations, links_only, own_fetches_only };
+  enum class Plan : std::uint8_t { none, first_copy, ranges };
+
   struct File {
     std::uint32_t opens_pending = 0;  ///< unanswered CreateBlob commands
     bool is_created = false;
@@ -140,6 +150,7 @@ class BlobState {
   Bitfield have_;
   Bitfield extents_done_;
   File file_;
+  Plan plan_ = Plan::none;
   Trust trust_ = Trust::attestations;
   bool has_foreign_chunks_ = false;
   bool is_proven_ = false;

@@ -31,6 +31,11 @@ class FailureDetector {
   /// True if the origin refuses this node, no other node is known, and a reader needs a chunk that
   /// no running request covers. Requests that the origin accepted earlier still deliver.
   [[nodiscard]] bool is_locked_out() const;
+  /// True if a provisional swarm should leave its readers to the origin after a failed request.
+  [[nodiscard]] bool is_segment_failing() const {
+    return blob_.is_provisional() && upstream_.failures() >= tuning_.segment_failures_max &&
+           !has_other_source();
+  }
   /// True if a peer has chunks, or some are on their way from one.
   [[nodiscard]] bool do_peers_offer() const {
     return peers_.any_has_chunks() || !assembler_.downloads().empty();

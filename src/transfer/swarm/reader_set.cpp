@@ -35,23 +35,27 @@ ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
 void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals,
                     std::uint64_t end) {
   if (id == prefetch_reader) {
+    ++version_;
     readers_[id] = {
         .offset = UINT64_MAX, .waiting_since = now, .verified_since = now, .lazy = lazy};
     return;
   }
-  const std::uint64_t bytes = end - std::min(end, offset);
-  asked_.bytes += bytes;
-  asked_.continued_bytes = std::exchange(asked_.last_end, end) == offset && offset > 0
-                               ? asked_.continued_bytes + bytes
-                               : 0;
-  if (end == 0 || asked_.continued_bytes >= tuning().sequential_bytes) asked_.wants_all = true;
+  const std::uint64_t run = asked_.add(offset, end);
+  const std::uint64_t eager_run =
+      read_ahead_ == ReadAhead::eager && run > 0 ? run - (end - offset) : 0;
+  has_ranges_ = has_ranges_ || end > 0;
+  has_continued_ = has_continued_ || run > 0;
+  asked_end_ = std::max(asked_end_, end);
+  if (end == 0 || eager_run >= tuning().sequential_bytes) want_all();
   SwarmReader& added = readers_[id];
   added = {.offset = offset,
            .waiting_since = now,
            .verified_since = now,
            .lazy = lazy,
            .patience = patience_,
-           .end = end + tuning().read_ahead_factor * asked_.continued_bytes};
+           .end = end + tuning().read_ahead_factor * eager_run,
+           .ahead_end = read_ahead_ == ReadAhead::frugal ? end + run / ReadRuns::ahead_one_in : 0};
+  want_range(added);
   if (lazy) {
     const Duration jitter =
         std::min<Duration>(tuning().lazy_jitter_max, tuning().lazy_jitter_per_peer * rivals);
@@ -63,8 +67,12 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
 void ReaderSet::move(TimePoint now, ReaderId id, std::uint64_t offset) {
   const auto it = readers_.find(id);
   if (it == readers_.end() || it->second.offset == offset) return;
+  const auto before = next_chunk(it->second);
   it->second.offset = offset;
+  // A few bytes from elsewhere, which keep a client waiting, are no progress.
+  if (before && before == next_chunk(it->second) && !blob_.has(*before)) return;
   it->second.waiting_since = it->second.verified_since = now;
+  want_range(it->second);
   update_windows();
 }
 
@@ -72,7 +80,65 @@ std::optional<SwarmReader> ReaderSet::remove(ReaderId id) {
   const auto removed = readers_.extract(id);
   if (removed.empty()) return std::nullopt;
   update_windows();
+  const SwarmReader& reader = removed.mapped();
+  if (id == prefetch_reader) ++version_;
+  if (const auto chunk = next_chunk(reader); chunk && reader.end > 0) {
+    const ChunkIndex last = blob_.layout().chunk_at(std::min(reader.end, *blob_.size()) - 1);
+    const bool has_given_up = *chunk < last && !blob_.has(*chunk);
+    if (has_given_up) drop_past_ranges();
+  }
   return removed.mapped();
+}
+
+void ReaderSet::size_changed() {
+  wanted_at_tick_ = wanted_earlier_ = Bitfield(blob_.layout().chunk_count());
+  drop_past_ranges();
+  update_windows();
+}
+
+void ReaderSet::drop_past_ranges() {
+  if (!blob_.size()) return;
+  wanted_ = Bitfield(blob_.layout().chunk_count());
+  if (are_partial()) ++version_;
+  for (const auto& [id, reader] : readers_) want_range(reader);
+}
+
+void ReaderSet::want_range(const SwarmReader& reader) {
+  const auto first = next_chunk(reader);
+  if (!first || wants_all_) return;
+  const BlobLayout& layout = blob_.layout();
+  const bool is_most = read_ahead_ == ReadAhead::eager
+                           ? asked_.bytes() >= layout.size() / 2
+                           : ReadRuns::is_nearly_all(asked_.bytes(), layout.size());
+  if (is_most && read_ahead_ != ReadAhead::none) return want_all();
+  std::uint64_t ahead_end = reader.ahead_end;
+  if (is_crowd_in_order_ && has_continued_ && are_in_order() && asked_end_ > limits::MiB)
+    ahead_end = std::max(ahead_end,
+                         reader.offset - reader.offset % limits::MiB + tuning().crowd_window_bytes);
+  const std::uint64_t end = std::min(
+      layout.size(),
+      std::max({reader.offset + 1, reader.end, ahead_end - ahead_end % layout.chunk_bytes()}));
+  for (auto i = wanted_.find(false, to_value(*first)); i && *i * layout.chunk_bytes() < end;
+       i = wanted_.find(false, *i)) {
+    wanted_.set(*i);
+    if (!blob_.have().test(*i)) ++version_;
+  }
+}
+
+void ReaderSet::set_crowd_in_order(bool is_in_order) {
+  if (std::exchange(is_crowd_in_order_, is_in_order) == is_in_order) return;
+  for (const auto& [id, reader] : readers_) want_range(reader);
+}
+
+void ReaderSet::want_all() {
+  if (!std::exchange(wants_all_, true)) ++version_;
+}
+
+void ReaderSet::set_ahead(TimePoint now, ReaderId id, bool is_ahead) {
+  const auto found = readers_.find(id);
+  if (found == readers_.end()) return;
+  found->second.is_ahead = is_ahead;
+  found->second.waiting_since = found->second.verified_since = now;
 }
 
 void ReaderSet::update_windows() {
@@ -85,6 +151,16 @@ void ReaderSet::update_windows() {
   std::ranges::sort(windows, {}, &PlaybackWindow::first);
   const auto repeated = std::ranges::unique(windows, {}, &PlaybackWindow::first);
   windows.erase(repeated.begin(), repeated.end());
+  // A client's parallel ranges take turns, or the last ones would wait until they time out.
+  if (read_ahead_ != ReadAhead::eager && windows.size() > 1) {
+    std::map<std::uint32_t, TimePoint> since;
+    for (const auto& [id, reader] : readers_) {
+      if (const auto chunk = next_chunk(reader))
+        since.try_emplace(to_value(*chunk), reader.verified_since);
+    }
+    std::ranges::stable_sort(windows, {},
+                             [&](const PlaybackWindow& window) { return since.at(window.first); });
+  }
   if (windows.size() > tuning().windows_max) windows.resize(tuning().windows_max);
   picker_.set_windows(std::move(windows));
 }
@@ -134,9 +210,19 @@ std::uint64_t ReaderSet::lowest_offset() const {
   return lowest;
 }
 
-bool ReaderSet::are_sparse() const {
-  return asked_.bytes > 0 && !asked_.wants_all && blob_.size() &&
-         asked_.bytes < *blob_.size() / 2 && !readers_.contains(prefetch_reader);
+bool ReaderSet::are_all_ahead() const {
+  return !readers_.empty() &&
+         std::ranges::all_of(readers_, [](const auto& entry) { return entry.second.is_ahead; });
+}
+
+std::optional<TimePoint> ReaderSet::blocked_since() const {
+  std::optional<TimePoint> since;
+  for (const auto& [id, reader] : readers_) {
+    const auto next = next_chunk(reader);
+    if (next && !blob_.has(*next) && !reader.is_ahead)
+      since = earliest(since, reader.verified_since);
+  }
+  return since;
 }
 
 bool ReaderSet::is_any_blocked() const {
@@ -150,19 +236,18 @@ std::uint64_t ReaderSet::missing_bytes() const {
   if (lowest_offset() >= *blob_.size()) return 0;
   if (!are_sparse()) return *blob_.size() - blob_.have_bytes();
   std::uint64_t bytes = 0;
-  for (auto i = blob_.have().find(false); i; i = blob_.have().find(false, *i + 1)) {
-    const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
-    if (wants(chunk)) bytes += blob_.layout().chunk_size(chunk);
-  }
+  for (auto i = next_wanted(0); i; i = next_wanted(*i + 1))
+    bytes += blob_.layout().chunk_size(ChunkIndex{*i});
   return bytes;
 }
 
-bool ReaderSet::wants(ChunkIndex chunk) const {
-  return !are_sparse() || std::ranges::any_of(readers_, [&](const auto& entry) {
-    const auto next = next_chunk(entry.second);
-    return next == chunk ||
-           (next && *next < chunk && blob_.layout().chunk_offset(chunk) < entry.second.end);
-  });
+std::optional<std::uint32_t> ReaderSet::next_wanted(std::uint32_t from) const {
+  auto missing = blob_.have().find(false, from);
+  while (missing && are_sparse() && !wanted_.test(*missing)) {
+    const auto wanted = wanted_.find(true, *missing);
+    missing = wanted ? blob_.have().find(false, *wanted) : std::nullopt;
+  }
+  return missing ? std::optional(static_cast<std::uint32_t>(*missing)) : std::nullopt;
 }
 
 ChunkRun ReaderSet::transient_window() const {

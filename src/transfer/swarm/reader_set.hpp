@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"
+#include "base/read_runs.hpp"
 #include "base/time.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/pull/chunk_picker.hpp"
@@ -27,6 +28,8 @@ struct SwarmReader {
   Duration patience{};    ///< before a bypass; for a lazy reader only if no peer has the chunk
   std::uint64_t end = 0;  ///< of a sparse reader's range
   bool is_prefetch = false;
+  bool is_ahead = false;        ///< see Exchange::set_ahead
+  std::uint64_t ahead_end = 0;  ///< what a sparse reader is likely to ask for next ends here
 };
 
 /// Uniform in [0, bound).
@@ -49,8 +52,15 @@ class ReaderSet {
   void move(TimePoint now, ReaderId id, std::uint64_t offset);
   /// Returns the removed reader, if there was one.
   std::optional<SwarmReader> remove(ReaderId id);
-  /// Recomputes the picker's windows; due when the blob's size changes.
-  void update_windows();
+  void size_changed();
+  /// From now on, only the present readers' ranges are wanted.
+  void drop_past_ranges();
+  /// Due at every tick; see is_known_to_want().
+  void tick() { wanted_earlier_ = std::exchange(wanted_at_tick_, wanted_); }
+  /// See PartialWanters::do_all_read_in_order.
+  void set_crowd_in_order(bool is_in_order);
+  void set_read_ahead(ReadAhead mode) { read_ahead_ = mode; }
+  void set_ahead(TimePoint now, ReaderId id, bool is_ahead);
 
   /// Bytes of the chunk have arrived, so readers that wait for it need no bypass yet.
   void note_progress(TimePoint now, ChunkIndex chunk, bool is_verified);
@@ -86,12 +96,33 @@ class ReaderSet {
   [[nodiscard]] bool is_any_blocked() const;
   /// What the readers still need, in whole chunks. @pre the size is known
   [[nodiscard]] std::uint64_t missing_bytes() const;
-  /// As are_sparse(), whatever the blob's size turns out to be.
-  [[nodiscard]] bool are_all_sparse() const { return !asked_.wants_all; }
-  /// True while all readers so far have asked for scattered ranges, and for little of the blob.
-  [[nodiscard]] bool are_sparse() const;
-  /// False only if the readers are sparse, and the chunk is in none of their ranges.
-  [[nodiscard]] bool wants(ChunkIndex chunk) const;
+  /// True while all readers so far have asked for ranges, and not for most of the blob.
+  [[nodiscard]] bool are_partial() const {
+    return has_ranges_ && !wants_all_ && !readers_.contains(prefetch_reader);
+  }
+  /// The same once the size is known.
+  [[nodiscard]] bool are_sparse() const { return are_partial() && blob_.size(); }
+  /// True if the ranges so far form one run from the first byte.
+  [[nodiscard]] bool are_in_order() const { return asked_.bytes() == asked_end_; }
+  [[nodiscard]] ReadAhead read_ahead() const { return read_ahead_; }
+  /// True if the wanted chunks are fetched before a reader gets to them, also between two readers.
+  [[nodiscard]] bool are_slicing() const { return are_sparse() && read_ahead_ != ReadAhead::eager; }
+  /// False only if the readers are sparse, and the chunk is neither in their ranges nor read ahead.
+  [[nodiscard]] bool wants(ChunkIndex chunk) const {
+    return !are_sparse() || wanted_.test(to_value(chunk));
+  }
+  /// True if the chunk has been wanted for so long that its sender must have known.
+  [[nodiscard]] bool is_known_to_want(ChunkIndex chunk) const {
+    return !are_sparse() || wanted_earlier_.test(to_value(chunk));
+  }
+  /// The first chunk at or after `from` that is wanted and missing.
+  [[nodiscard]] std::optional<std::uint32_t> next_wanted(std::uint32_t from) const;
+  /// Changes whenever the readers want other chunks.
+  [[nodiscard]] std::uint64_t version() const { return version_; }
+  /// False without readers.
+  [[nodiscard]] bool are_all_ahead() const;
+  /// When the client that has waited longest got its last chunk; nullopt if none waits.
+  [[nodiscard]] std::optional<TimePoint> blocked_since() const;
 
   /// See Exchange::set_prefetch.
   void set_prefetch(ReaderId id, bool is_prefetch);
@@ -99,6 +130,9 @@ class ReaderSet {
   [[nodiscard]] bool are_all_prefetch() const;
 
  private:
+  void update_windows();
+  void want_range(const SwarmReader& reader);
+  void want_all();
   [[nodiscard]] const SwarmTuning::Readers& tuning() const { return node_.tuning().readers; }
 
   const LocalNode& node_;
@@ -108,12 +142,15 @@ class ReaderSet {
   const Duration patience_;
   ChunkPicker picker_;
   std::map<ReaderId, SwarmReader> readers_;
-  struct {
-    std::uint64_t bytes = 0;
-    std::uint64_t last_end = 0;
-    std::uint64_t continued_bytes = 0;  ///< of ranges in a row that each began where the last ended
-    bool wants_all = false;
-  } asked_;
+  ReadAhead read_ahead_ = ReadAhead::eager;
+  ReadRuns asked_;
+  std::uint64_t asked_end_ = 0;
+  bool has_continued_ = false;  ///< a range has begun where another ended
+  bool is_crowd_in_order_ = false;
+  bool has_ranges_ = false;
+  bool wants_all_ = false;
+  Bitfield wanted_, wanted_at_tick_, wanted_earlier_;  ///< by chunk, while the readers are sparse
+  std::uint64_t version_ = 1;
 };
 
 }  // namespace waggle::transfer

@@ -44,7 +44,7 @@ enum class SwarmMode : std::uint8_t {
   transient,  ///< see transient.hpp
   recovery,   ///< the claims after a digest mismatch
   /// The key's digest is a stand-in, and the real one is whatever the attested chunks hash to.
-  /// Nothing is fetched except by Exchange::feed(). Reasons: docs/design/objects.md.
+  /// Reasons: docs/design/objects.md.
   provisional,
 };
 inline constexpr std::string_view provisional_suffix = " provisional";

@@ -48,17 +48,28 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
   if (const auto size = context.node.view().announced_size(digest)) hint_size(now, *size);
 }
 
+void Swarm::expect_size(TimePoint now, std::uint64_t size) {
+  if (blob().is_provisional()) return control_.segment.expect_size(size);
+  hint_size(now, size);
+}
+
+void Swarm::hint_size(TimePoint now, std::uint64_t size) {
+  if (blob().is_provisional()) return control_.segment.size_heard(now, size);
+  control_.lifecycle.hint_size(now, size);
+}
+
 void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy,
-                       std::uint64_t end) {
+                       std::uint64_t end, bool is_ahead) {
   state_.readers.remove(prefetch_reader);
-  prefetch_at_.reset();
+  paused_at_.reset();
   next_range_by_.reset();
   if (prefetches_ && ++sparse_reads_ > tuning_.prefetch_after_reads) end = 0;
   const bool is_first = state_.readers.empty();
-  if (lazy) origin_.requests.note_lazy_reader();
+  if (lazy) origin_.requests.note_lazy_reader(state_.readers.read_ahead() != ReadAhead::eager);
   // Without leases only a random delay keeps nodes from fetching the same chunk at once.
   const bool has_rivals = lazy && !origin_.requests.are_leases_effective();
   state_.readers.add(now, reader, offset, lazy, has_rivals ? state_.peers.all().size() : 0, end);
+  if (is_ahead) state_.readers.set_ahead(now, reader, true);
   close_at_.reset();
   if (is_first) {
     state_.progress.restart(now);
@@ -68,11 +79,13 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
   state_.work.sources_changed();
 }
 
-void Swarm::feed(TimePoint now, std::uint64_t size) {
-  WAGGLE_ASSERT(blob().is_provisional() && BlobLayout(size).chunk_count() > 1);
-  if (blob().is_proven()) return;
-  control_.lifecycle.confirm_size(now, size);
-  origin_.extents.feed();
+void Swarm::feed(TimePoint now, std::uint64_t begin, std::uint64_t end) {
+  WAGGLE_ASSERT(blob().is_provisional());
+  if (blob().size() && (!blob().have().none() || state_.progress.is_under_way())) return;
+  control_.segment.begin_own(now);
+  const BlobLayout& layout = blob().layout();
+  origin_.extents.feed(now,
+                       {to_value(layout.chunk_at(begin)), to_value(layout.chunk_at(end - 1)) + 1});
 }
 
 void Swarm::move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
@@ -86,7 +99,8 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   state_.work.claims_changed();
   if (!state_.readers.empty()) return;
   if (is_transient(blob().key())) return close(now);
-  if (blob().is_provisional() && !blob().is_proven()) return close(now);
+  if (blob().is_provisional() && removed->is_ahead && !control_.segment.is_worth_finishing())
+    return close(now);
   // If another node took the claims over, what is in flight here would be sent twice.
   if (expects_ranges_ && reader != prefetch_reader && !removed->lazy && blob().size() &&
       !origin_.requests.responses().open().empty()) {
@@ -100,16 +114,19 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
       !blob().have().none() && !state_.upstream.is_denied() && state_.upstream.failures() == 0;
   if (state_.progress.is_under_way() || is_fully_received(blob()) || removed->lazy ||
       awaits_next_range) {
-    close_at_ = now + tuning_.linger;
-    if (prefetches_ && reader != prefetch_reader) prefetch_at_ = now + tuning_.prefetch_after;
+    close_at_ = now + linger();
+    if ((prefetches_ || state_.readers.are_sparse()) && reader != prefetch_reader)
+      paused_at_ = now + tuning_.prefetch_after;
   } else {
     close(now);
   }
 }
 
-void Swarm::begin_prefetch(TimePoint now) {
-  prefetch_at_.reset();
-  if (!blob().is_file_open() || blob().is_proven() || state_.upstream.is_denied()) return;
+void Swarm::readers_paused(TimePoint now) {
+  paused_at_.reset();
+  state_.readers.drop_past_ranges();
+  if (!prefetches_ || !blob().is_file_open() || blob().is_proven() || state_.upstream.is_denied())
+    return;
   prefetch_until_bytes_ = blob().have_bytes() + prefetch_bytes_;
   add_reader(now, prefetch_reader, 0, true);
 }
@@ -146,12 +163,16 @@ void Swarm::trio_unreachable(TimePoint now) {
 }
 
 void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node) {
+  pull_.ranges.repeat_to(node);
+  pull_.ranges.announce();
   relay_.forwarder.resume(now);
   pull_.connector.session_opened(now, session, node);
 }
 
 void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node) {
   relay_.timer.session_closed(session);
+  state_.candidates.forget_ranges(node);
+  pull_.ranges.repeat_to(node);
   const bool is_candidate = state_.candidates.stop_awaiting(now, node);
   relay_.forwarder.reroute(now, session, hop_name(node));
   const bool needs_peers = !state_.readers.empty() && !blob().is_proven();
@@ -198,13 +219,28 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     control_.proofs.on_reached(now, session, node, *reached);
   } else if (const auto* lost = std::get_if<LostMessage>(&message)) {
     relay_.multicast.on_lost(now, node, *lost);
+  } else if (const auto* ranges = std::get_if<WantRangesMessage>(&message)) {
+    on_ranges(now, node, *ranges);
   } else if (std::holds_alternative<CloseMessage>(message)) {
+    state_.candidates.forget_ranges(node);
     pull_.connector.closed(now, session, node);
   }
 }
 
+void Swarm::on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message) {
+  state_.candidates.apply_ranges(node, message);
+  if (state_.candidates.partial().has_slice_readers()) {
+    pull_.haves.hurry();
+    state_.peers.widen();
+  }
+  state_.readers.set_crowd_in_order(state_.candidates.partial().do_all_read_in_order());
+  state_.fetches.window().forget(now, node);
+  relay_.forwarder.serve_joiners(now);
+}
+
 void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
                     const OpenMessage& message) {
+  pull_.ranges.repeat_to(node);
   const SwarmPeer* peer = pull_.connector.on_open(now, session, node, message);
   if (peer != nullptr) pull_.tracker.replace_state(now, *peer, message.size, message.have);
   count_peer(now, peer);
@@ -215,6 +251,7 @@ void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
   if (peer == nullptr) return;
   if (peer->size && !peer->banned) hint_size(now, *peer->size);
   pull_.tracker.count(now, *peer);
+  if (blob().is_provisional()) proof_.prover.choose_leader(now);  // it may be here before a tick
 }
 
 void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
@@ -260,7 +297,7 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   state_.readers.restart_lazy_waits(now);
   if (blob().is_provisional()) {  // the time in which it only listened was no wait
     state_.progress.restart(now);
-    state_.readers.note_progress(now, ChunkIndex{0}, true);
+    proof_.prover.choose_leader(now);
   }
   control_.intake.resume(now, *held);
   origin_.extents.skip_resumed_chunks(now);
@@ -295,10 +332,10 @@ void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
 }
 
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
-  if (blob().is_provisional() && !is_fully_received(blob()) && end.kind != FetchEnd::Kind::complete)
-    return control_.lifecycle.fail(now, SwarmError::unreachable);
   if (control_.fetch_handler.on_end(now, fetch, end) && !control_.failures.do_peers_offer())
     control_.lifecycle.fail(now, SwarmError::not_found);
+  if (end.kind == FetchEnd::Kind::failed && control_.failures.is_segment_failing())
+    control_.lifecycle.fail(now, SwarmError::unreachable);
 }
 
 void Swarm::handle_timeout(TimePoint now) {
@@ -307,10 +344,10 @@ void Swarm::handle_timeout(TimePoint now) {
   };
   if (is_due(pull_.haves.deadline())) pull_.haves.flush(now);
   if (is_due(proof_.prover.deadline())) control_.proofs.advance(now);
-  if (is_due(prefetch_at_)) begin_prefetch(now);
+  if (is_due(paused_at_)) readers_paused(now);
   if (is_due(close_at_) && state_.readers.empty()) {
-    if (idle_until()) return close(now);
-    close_at_ = now + tuning_.linger;  // the proof or the commit is still running
+    if (idle_until() && is_finished() == blob().is_committed()) return close(now);
+    close_at_ = now + linger();  // for the proof, the commit or a peer
   }
   if (tick_at_ <= now && state_.progress.is_active()) {
     const Duration period = std::min(tuning_.tick_period, state_.progress.beat() / 2);
@@ -323,7 +360,7 @@ void Swarm::handle_timeout(TimePoint now) {
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
   const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
-                             earliest(close_at_, prefetch_at_));
+                             earliest(close_at_, paused_at_));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 
@@ -332,6 +369,8 @@ void Swarm::tick(TimePoint now) {
   state_.held.report_received(blob().is_provisional()
                                   ? downlink_.received_bytes() - link_bytes_before_
                                   : state_.progress.received_bytes());
+  state_.readers.tick();
+  pull_.tracker.mark_laggards();
   pull_.haves.flush_wide(now);
   pull_.haves.broadcast_due(now);
   if (holders_at_ <= now) {
@@ -371,13 +410,18 @@ void Swarm::tick(TimePoint now) {
   if (relay_.multicast.is_heard(now)) relay_.multicast_receiver.request_room_if_late(now);
   origin_.bypass.serve_all(now);
   pull_.connector.replace_worst(now);
-  if (blob().is_ended() || blob().is_provisional()) return;
+  if (blob().is_ended()) return;
   if (const auto error = control_.failures.check_progress(now))
     control_.lifecycle.fail(now, *error);
 }
 
 void Swarm::settle(TimePoint now) {
-  if (blob().is_ended()) return;
+  if (!blob().is_ended()) advance(now);
+  if (blob().is_provisional()) control_.segment.report();
+  if (blob().is_ended()) pull_.ranges.withdraw();
+}
+
+void Swarm::advance(TimePoint now) {
   if (next_range_by_ && (now >= *next_range_by_ || origin_.requests.responses().open().empty())) {
     next_range_by_.reset();
     remove_reader(now, prefetch_reader);
@@ -398,7 +442,8 @@ void Swarm::settle(TimePoint now) {
 
 bool Swarm::is_waiting() const {
   if (blob().is_ended() || blob().is_proven()) return false;
-  return state_.work.has_woken_peers() || state_.readers.has_lazy() || origin_.extents.is_waiting();
+  return state_.work.has_woken_peers() || state_.upstream.is_queued() ||
+         state_.readers.has_lazy() || origin_.extents.is_waiting();
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {
@@ -417,16 +462,42 @@ void Swarm::update_demand(TimePoint now) {
 void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
+  if (blob().is_provisional()) control_.segment.advance(now);
+  state_.candidates.set_own_partial(state_.readers.are_partial());
+  if (state_.readers.are_slicing() && !state_.candidates.partial().empty()) state_.peers.widen();
+  pull_.ranges.announce();
+  origin_.extents.start_feed(now);
   const bool has_readers = !state_.readers.empty();
   if (has_readers && pull_.connector.take_fill_due())
     pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().is_file_open()) pull_.pulls.run(now, has_readers && !state_.pause.is_paused(now));
+  if (blob().is_file_open())
+    pull_.pulls.run(now,
+                    (has_readers || state_.readers.are_slicing()) && !state_.pause.is_paused(now));
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {
   return is_fully_received(blob()) && !blob().is_committed() ? std::nullopt : close_at_;
+}
+
+Duration Swarm::linger() const {
+  return blob().is_provisional() && is_fully_received(blob()) ? tuning_.segment_linger
+                                                              : tuning_.linger;
+}
+
+// The cache serves a segment only under its digest, which the peers of this swarm do not know.
+bool Swarm::is_finished() const {
+  const auto is_complete = [this](const auto& entry) {
+    return entry.second.have.count() == blob().layout().chunk_count();
+  };
+  return blob().is_committed() &&
+         (!blob().is_provisional() || std::ranges::all_of(state_.peers.all(), is_complete));
+}
+
+std::optional<TimePoint> Swarm::starving_since(TimePoint now) const {
+  const auto since = state_.readers.blocked_since();
+  return since && now - *since >= tuning_.starving_after ? since : std::nullopt;
 }
 
 SwarmStatus Swarm::status() const {
@@ -435,7 +506,9 @@ SwarmStatus Swarm::status() const {
           .have_bytes = blob().have_bytes(),
           .peers = state_.peers.ready_count(),
           .readers = state_.readers.all().size(),
-          .proven = blob().is_proven()};
+          .proven = blob().is_proven(),
+          .is_under_way = !blob().is_committed() &&
+                          (state_.progress.is_under_way() || is_fully_received(blob()))};
 }
 
 void Swarm::check_invariants() const {

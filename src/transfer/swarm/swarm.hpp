@@ -22,14 +22,20 @@ class Swarm {
   Swarm& operator=(const Swarm&) = delete;
 
   // Readers and life cycle.
-  void hint_size(TimePoint now, std::uint64_t size) { control_.lifecycle.hint_size(now, size); }
+  /// The `size_hint` of Exchange::open.
+  void expect_size(TimePoint now, std::uint64_t size);
+  void hint_size(TimePoint now, std::uint64_t size);
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false,
-                  std::uint64_t end = 0);
+                  std::uint64_t end = 0, bool is_ahead = false);
+  void set_read_ahead(ReadAhead mode) { state_.readers.set_read_ahead(mode); }
+  void set_ahead(TimePoint now, ReaderId reader, bool is_ahead) {
+    state_.readers.set_ahead(now, reader, is_ahead);
+  }
   void prefetch_when_idle() { prefetches_ = true; }
   void set_prefetch(ReaderId reader, bool is_prefetch) {
     state_.readers.set_prefetch(reader, is_prefetch);
   }
-  void feed(TimePoint now, std::uint64_t size);
+  void feed(TimePoint now, std::uint64_t begin, std::uint64_t end);
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void expect_ranges() { expects_ranges_ = true; }
@@ -98,15 +104,23 @@ class Swarm {
   /// When the swarm closes by itself; empty while it has readers, and from the arrival of the last
   /// chunk until the commit.
   [[nodiscard]] std::optional<TimePoint> idle_until() const;
+  /// True once the blob is committed and no peer depends on this swarm.
+  [[nodiscard]] bool is_finished() const;
+  /// Set if a client has waited for so long that the swarm goes before the others.
+  [[nodiscard]] std::optional<TimePoint> starving_since(TimePoint now) const;
   [[nodiscard]] SwarmStatus status() const;
   void check_invariants() const;
 
  private:
   void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
+  void on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message);
   void count_peer(TimePoint now, const SwarmPeer* peer);
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
-  void begin_prefetch(TimePoint now);
+  /// No sparse reader has come for a while.
+  void readers_paused(TimePoint now);
+  void advance(TimePoint now);
+  [[nodiscard]] Duration linger() const;
   void start_transfers(TimePoint now);
   /// How many extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
@@ -125,7 +139,7 @@ class Swarm {
   std::optional<TimePoint> close_at_;
   bool prefetches_ = false;
   std::uint32_t sparse_reads_ = 0;
-  std::optional<TimePoint> prefetch_at_;
+  std::optional<TimePoint> paused_at_;  ///< when readers_paused() is due
   /// Until then prefetch_reader stands in for a client that is between two ranges.
   std::optional<TimePoint> next_range_by_;
   bool expects_ranges_ = false;

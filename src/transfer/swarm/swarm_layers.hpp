@@ -15,6 +15,7 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/reader_bypass.hpp"
+#include "transfer/origin/segment_start.hpp"
 #include "transfer/origin/slow_holders.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
@@ -23,6 +24,7 @@
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/peers/peer_tracker.hpp"
+#include "transfer/peers/range_announcer.hpp"
 #include "transfer/precedence/prefetch_pause.hpp"
 #include "transfer/pull/block_gatherer.hpp"
 #include "transfer/pull/block_requests.hpp"
@@ -124,6 +126,7 @@ struct OriginLayer {
 struct PullLayer {
   PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, RelayLayer& relay);
 
+  RangeAnnouncer ranges;
   HaveBatcher haves;
   BlockRequests blocks;
   PeerConnector connector;
@@ -145,6 +148,7 @@ struct ControlLayer {
   RelaySupervisor supervisor;
   MismatchHandler mismatches;
   BlobLifecycle lifecycle;
+  SegmentStart segment;
   ProofSupervisor proofs;
   ChunkIntake intake;
   FetchHandler fetch_handler;

@@ -33,7 +33,11 @@ std::vector<Swarm*> SwarmSet::wake_due(TimePoint now) {
 }
 
 void SwarmSet::settle(TimePoint now, const std::function<void(const Swarm&)>& ended) {
-  for (const SwarmId id : woken_) {
+  order_.clear();
+  for (const SwarmId id : woken_)
+    order_.emplace_back(swarms_.at(id)->starving_since(now).value_or(TimePoint::max()), id);
+  std::ranges::sort(order_);
+  for (const auto& [since, id] : order_) {
     Swarm& swarm = *swarms_.at(id);
     swarm.settle(now);
     deadlines_.set(id, swarm.poll_timeout());

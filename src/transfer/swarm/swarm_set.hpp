@@ -27,8 +27,8 @@ class SwarmSet {
   [[nodiscard]] std::vector<Swarm*> wake_due(TimePoint now);
   /// Wakes the swarms that wait for something that all share: see Swarm::is_waiting().
   void wake_waiting() { woken_.insert(waiting_.begin(), waiting_.end()); }
-  /// Settles the woken swarms in the order of their ids. Those that have ended are shown to
-  /// `ended`, and then destroyed.
+  /// Settles the woken swarms in the order of their ids, but starving ones first. Those that have
+  /// ended are shown to `ended`, and then destroyed.
   void settle(TimePoint now, const std::function<void(const Swarm&)>& ended);
 
   [[nodiscard]] const Swarm* find(std::optional<SwarmId> id) const;
@@ -46,6 +46,7 @@ class SwarmSet {
   boost::container::flat_set<SwarmId> woken_;
   boost::container::flat_set<SwarmId> waiting_;
   Deadlines<SwarmId> deadlines_;
+  std::vector<std::pair<TimePoint, SwarmId>> order_;  ///< of settle(), kept for its memory
 };
 
 }  // namespace waggle::transfer

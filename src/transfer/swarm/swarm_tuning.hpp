@@ -22,11 +22,15 @@ struct SwarmTuning {
     Duration holders_period = std::chrono::milliseconds(200);
     /// A swarm without readers stays open this long and serves its chunks.
     Duration linger = std::chrono::seconds(30);
+    /// The same for a finished provisional swarm that no peer needs. Its name has spread by then.
+    Duration segment_linger = std::chrono::seconds(3);
+    /// A swarm whose client has waited this long gets the next free request slots.
+    Duration starving_after = std::chrono::milliseconds(300);
     /// An open response of the origin is read for so long after a client's last range.
     Duration range_gap_max = std::chrono::seconds(10);
     /// A transient swarm gives up when its holders have failed and its reader has waited this long.
     Duration transient_patience = std::chrono::seconds(1);
-    /// Prefetching for sparse readers begins when none has been there for this long.
+    /// After so long without a sparse reader, reading ahead ends, or prefetching begins.
     Duration prefetch_after = std::chrono::milliseconds(500);
     /// After so many reads it saves more requests than it costs, and goes on beside the readers.
     std::uint32_t prefetch_after_reads = 32;
@@ -55,6 +59,9 @@ struct SwarmTuning {
 
   /// FailureDetector.
   struct GiveUp {
+    /// A provisional swarm ends after so many, because its readers can still ask the origin
+    /// themselves.
+    std::uint32_t segment_failures_max = 3;
     /// Without a sign of life from any source; then a failing origin fails the swarm.
     Duration after = std::chrono::seconds(8);
     /// The same if the origin is closed to this node and no other node has a byte.
@@ -77,10 +84,13 @@ struct SwarmTuning {
     Duration lazy_jitter_per_peer = std::chrono::milliseconds(20);
     /// The bound of that delay: a container is blocked meanwhile.
     Duration lazy_jitter_max = std::chrono::milliseconds(500);
-    /// Sparse readers that go on in sequence for this much will want the whole blob.
+    /// With ReadAhead::eager, readers that go on in sequence for this much want the whole blob.
     std::uint64_t sequential_bytes = 8 * limits::MiB;
     /// Until then, so many times what they have continued is fetched ahead of them.
     std::uint64_t read_ahead_factor = 8;
+    /// How far ahead chunks are wanted while all nodes read in order. The relay needs that many
+    /// under way.
+    std::uint64_t crowd_window_bytes = 8 * limits::MiB;
     /// Playback windows that the picker considers; each costs a scan.
     std::size_t windows_max = 16;
   } readers{};
@@ -118,6 +128,8 @@ struct SwarmTuning {
 
   /// PeerSet, PeerConnector and PeerTracker.
   struct Peers {
+    /// On both limits of peers among readers of slices, where few nodes have any one chunk.
+    std::size_t slices_factor = 4;
     /// Of the median rate: a slower peer gets one chunk at a time and is replaced first.
     double slow_share = 0.25;
     /// With more partial peers per complete one, seeders should send each chunk once.
@@ -529,6 +541,9 @@ struct SwarmTuning {
 
   /// SlicePace and OriginRequests: fetching for lazy readers.
   struct Slices {
+    /// Among readers of slices a request lasts so long, or eight latencies. Other nodes wait for
+    /// its end, and its node may be slow.
+    Duration shared_time = std::chrono::milliseconds(400);
     /// The size of a slice before anything is measured, and of the request that learns a blob's
     /// size.
     std::uint64_t first_bytes = limits::MiB;
@@ -551,6 +566,8 @@ struct SwarmTuning {
     Duration patience_unmeasured = std::chrono::milliseconds(1200);
     /// A new swarm waits at most this long for its peers to say what they have.
     Duration peer_states_wait = std::chrono::milliseconds(100);
+    /// The same among readers of slices, whose links are full.
+    Duration busy_states_wait = std::chrono::milliseconds(600);
     /// A chunk whose last relayed frame is younger is still being fetched by another node.
     Duration relay_gap_max = std::chrono::milliseconds(250);
   } slices{};
@@ -563,6 +580,9 @@ struct SwarmTuning {
     Duration peers_active_for = std::chrono::seconds(1);
     /// That extra wait is the time in which so many chunks arrive.
     std::uint64_t extra_wait_chunks = 4;
+    /// On the patience of a segment's reader behind other downloads. Its client is kept waiting
+    /// meanwhile.
+    int queued_segment_factor = 8;
     /// A lazy reader waits for a running fetch only if its chunk is among the next so many.
     std::uint32_t lazy_lead_chunks = 2;
     /// Its request begins at its own offset if that saves this much, and half of a latency.

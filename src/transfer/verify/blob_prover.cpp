@@ -23,7 +23,9 @@ BlobProver::BlobProver(const LocalNode& node, const BlobState& blob, const Candi
 
 std::optional<TimePoint> BlobProver::deadline() const {
   if (!awaiting_states_since_) return std::nullopt;
-  if (!blob_.have().all()) return *awaiting_states_since_ + tuning().leader_timeout;
+  // Clients do not wait for the digest of a segment.
+  if (!blob_.have().all() || blob_.is_provisional())
+    return *awaiting_states_since_ + tuning().leader_timeout;
   const std::uint64_t rest =
       (blob_.have().size() - running_.prefix()) * blob_.layout().chunk_bytes();
   return *awaiting_states_since_ +
@@ -76,6 +78,10 @@ void BlobProver::choose_leader(TimePoint now) {
   for (const auto& [node, peer] : peers_.all()) {
     const PeerCandidate* candidate = candidates_.find(node);
     if (!peer.counted || (candidate != nullptr && candidate->slow)) continue;
+    // A reader of other ranges never gets that far.
+    if (candidates_.partial().names_ranges(node) &&
+        !peer.has(ChunkIndex{std::min(running_.prefix(), blob_.layout().chunk_count() - 1)}))
+      continue;
     const std::uint64_t place = swarm_order(blob_.tag(), node, {});
     if (place >= first_place) continue;
     next = &peer;
@@ -114,8 +120,8 @@ bool BlobProver::on_reached(SessionId session, const NodeId& node, const Reached
 
 // With a list each chunk is checked on its own, and after a lie the truth should be known soon.
 bool BlobProver::may_follow(TimePoint now) const {
-  return node_.config().hash_lanes > 1 && !list_.has_links() && !blob_.is_recovering() &&
-         !list_.has_dropped_any() &&
+  return node_.config().hash_lanes > 1 && blob_.layout().chunk_count() > 1 && !list_.has_links() &&
+         !blob_.is_recovering() && !list_.has_dropped_any() &&
          !tainted_.contains(now, blob_.key().digest, blob_.key().origin);
 }
 

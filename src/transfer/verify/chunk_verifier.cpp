@@ -37,6 +37,7 @@ CrecSubject ChunkVerifier::subject(ChunkIndex chunk) const {
 
 std::optional<CrecSigner> ChunkVerifier::signer() const {
   if (!blob_.size() || blob_.is_small()) return std::nullopt;
+  if (!blob_.has_journal() && node_.view().registrar_candidates().size() < 2) return std::nullopt;
   return CrecSigner{node_.identity(), std::string(node_.config().cluster_name), blob_.key().origin,
                     blob_.key().digest, *blob_.size()};
 }
@@ -46,6 +47,8 @@ std::optional<CrecSigner> ChunkVerifier::signer() const {
 // instructions is faster with BLAKE3 at first and parallel SHA-256 later (running_proof.hpp).
 std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex chunk) const {
   const std::uint32_t index = to_value(chunk);
+  // The last link ends in the digest.
+  if (blob_.is_provisional() && index + 1 == blob_.layout().chunk_count()) return std::nullopt;
   LinkWalk walk{prover_.running().prefix(), prover_.running().reached()};
   if (!blob_.size() || (node_.config().hash_lanes > 1 && blob_.layout().chunk_count() > 1))
     return std::nullopt;
@@ -85,7 +88,7 @@ bool ChunkVerifier::awaits_link(ChunkIndex chunk) const {
 HashMark ChunkVerifier::mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const {
   if (const OwnCrec* own = crec(chunk)) return own->mark();
   if (!blocks.empty()) return hash_mark(chunk_hash(blocks));
-  const bool is_listed = blob_.layout().chunk_count() == 1 || is_verified_by_list(chunk);
+  const bool is_listed = blob_.is_own_link() || is_verified_by_list(chunk);
   return is_listed ? link_mark(*list_.link_of(chunk)) : 0;
 }
 
@@ -220,8 +223,7 @@ void ChunkVerifier::chunk_stored(ChunkIndex chunk) {
 void ChunkVerifier::blame_sender(TimePoint now, ChunkIndex chunk, const Download& download,
                                  std::span<const ChunkHash> blocks) {
   const auto* link = std::get_if<LinkProof>(&download.proof);
-  const bool is_current =
-      link == nullptr || blob_.layout().chunk_count() == 1 || list_.link_of(chunk) == *link;
+  const bool is_current = link == nullptr || blob_.is_own_link() || list_.link_of(chunk) == *link;
   if (!is_current) return;  // the list was dropped in the meantime
   const std::size_t failed_senders = blame_.suspect(chunk, download.node);
   if (contradicts_sender(download, blocks))
@@ -281,7 +283,7 @@ std::optional<ChunkProof> ChunkVerifier::proof_for(const Download& download,
 
 bool ChunkVerifier::contradicts_sender(const Download& download,
                                        std::span<const ChunkHash> blocks) const {
-  if (blob_.layout().chunk_count() == 1) return true;  // the digest itself was the proof
+  if (blob_.is_own_link()) return true;  // the digest itself was the proof
   if (std::holds_alternative<CrecProof>(download.proof)) return true;  // it came with the chunk
   // A sender that checked a link has not checked the hash.
   const bool is_hashed = download.crec && !download.crec->link;

@@ -23,7 +23,7 @@ MidstateList::MidstateList(const LocalNode& node, const BlobState& blob, Pending
       out_(out) {}
 
 std::optional<LinkProof> MidstateList::link_of(ChunkIndex chunk) const {
-  if (blob_.layout().chunk_count() == 1) return link_proof({}, blob_.layout(), chunk);
+  if (blob_.is_own_link()) return link_proof({}, blob_.layout(), chunk);
   if (current_) return link_proof(current_->states, blob_.layout(), chunk);
   return std::nullopt;
 }

@@ -45,7 +45,7 @@ class MidstateList {
   [[nodiscard]] const std::optional<SignedList>& current() const { return current_; }
   /// True if chunks are checked as links, so attestations are not needed. The digest itself is the
   /// link of a one-chunk blob.
-  [[nodiscard]] bool has_links() const { return blob_.layout().chunk_count() == 1 || current_; }
+  [[nodiscard]] bool has_links() const { return blob_.is_own_link() || current_; }
   /// The link by which the chunk is checked; empty unless has_links().
   [[nodiscard]] std::optional<LinkProof> link_of(ChunkIndex chunk) const;
   /// The chunks here that were verified under the current list.

@@ -503,9 +503,13 @@ void SwarmNode::plan_range(SwarmRead& read, bool is_lazy) {
   add(read.range);
   const bool is_slice =
       is_lazy && !ReadRuns::is_nearly_all(requested.size() * size / layout.chunk_count(), size);
+  const bool is_spared =
+      size >= footer_one_in * footer_bytes ||
+      (2 * requested.size() < layout.chunk_count() && read.range.size() <= footer_bytes);
   const bool has_tail =
       is_lazy ? read.range.end == size : read.range.end + limits::held_tail_bytes > size;
-  read.needs_proof = (has_tail && !is_slice) || requested.size() == layout.chunk_count();
+  read.needs_proof =
+      (has_tail && !(is_slice && is_spared)) || requested.size() == layout.chunk_count();
   read.is_sparse = is_lazy && !read.needs_proof;
 }
 

@@ -9,6 +9,7 @@ unit_programs += {'base': {'sources': files(
   'msg_test.cpp',
   'prng_test.cpp',
   'rate_limit_test.cpp',
+  'read_runs_test.cpp',
   'timer_table_test.cpp',
   'user_text_test.cpp',
   'crypto/identity_test.cpp',

@@ -117,9 +117,15 @@ Blob Net::stand_in_for(const Blob& blob) {
   return blobs_[provisional.key.digest] = provisional;
 }
 
-void Net::feed(std::size_t n, const Blob& blob) {
-  exchange(n).feed(now_, exchange(n).find(blob.key.tag()).value(), blob.size);
-  pump(*nodes_[n]);
+void Net::read_segment(std::size_t n, const Blob& blob, bool is_ahead, std::uint64_t offset,
+                       std::uint64_t end) {
+  Node& node = *nodes_[n];
+  const SwarmId swarm = node.exchange->open(now_, blob.key, blob.size).value();
+  const ReaderId reader = node.readers[blob.key.digest] = ReaderId{to_value(swarm)};
+  if (end == 0 && !is_ahead) node.reading[swarm] = {blob.key, 0};
+  node.exchange->set_read_ahead(swarm, ReadAhead::none);
+  node.exchange->add_reader(now_, swarm, reader, offset, end > 0, end, is_ahead);
+  pump(node);
 }
 
 void Net::give(std::size_t n, const Blob& blob, bool announced) {

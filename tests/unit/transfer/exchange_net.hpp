@@ -79,8 +79,9 @@ class Net {
                                const std::string& origin = "https://origin:443");
   /// The same bytes under the key of a provisional swarm.
   [[nodiscard]] Blob stand_in_for(const Blob& blob);
-  /// See Exchange::feed. @pre pull()
-  void feed(std::size_t n, const Blob& blob);
+  /// Opens a provisional swarm with a reader, which is sparse if `end` is not 0.
+  void read_segment(std::size_t n, const Blob& blob, bool is_ahead = false,
+                    std::uint64_t offset = 0, std::uint64_t end = 0);
   /// Node `n` holds the blob complete; `announced`: everybody's index says so.
   void give(std::size_t n, const Blob& blob, bool announced = true);
   /// Opens the blob on node `n` with a reader that consumes in order; its result is asked below.

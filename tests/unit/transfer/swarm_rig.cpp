@@ -81,7 +81,7 @@ void SwarmRig::measure(std::uint64_t n, std::uint64_t bytes, Duration time) {
 }
 
 void SwarmRig::add_reader(std::uint32_t chunk, bool lazy) {
-  if (lazy) origin.requests.note_lazy_reader();
+  if (lazy) origin.requests.note_lazy_reader(false);
   state.readers.add(now, ReaderId{state.readers.all().size() + 1},
                     std::uint64_t{chunk} * chunk_bytes, lazy, 0);
 }

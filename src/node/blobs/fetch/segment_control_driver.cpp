@@ -11,8 +11,6 @@
 
 namespace waggle::node {
 
-/// A long response that nobody reads for this time is closed; its reader resumes it.
-constexpr Duration unread_time_max = std::chrono::seconds(1);
 /// With more in its socket, a response waits for this node or its peers, and not for the origin.
 constexpr std::uint64_t backlog_bytes_min = 128 * limits::KiB;
 
@@ -52,38 +50,19 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
     is_waiting_ = false;
     turn_.cancel();
   }
-  void shed() {
-    is_shed_ = true;
-    inner_->cancel();
-  }
 
  private:
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer,
                                                    std::size_t bytes_min) override {
-    turn_.cancel();
     const auto count = co_await ForwardingRequest::read(buffer, bytes_min);
-    if (!count && is_shed_) co_return mirror::MirrorError::short_body;
     if (!count || !id_) co_return count;
     received_ += *count;
-    const bool is_behind = *count == buffer.size() && unread() > backlog_bytes_min;
+    const bool is_behind = unread() > backlog_bytes_min;
     shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
       exchange.fetch_progress(now, *id_, received_, is_behind);
     });
     if (*count == 0 || received_ == length_) end({transfer::FetchEnd::Kind::complete, {}});
-    if (id_ && purpose_.bytes > mirror::segment_bytes) shed_when_unread();
     co_return count;
-  }
-
-  // Its reader may wait for a segment whose fetcher waits for this request's permit.
-  void shed_when_unread() {
-    turn_.expires_after(unread_time_max);
-    on_timer(turn_, [shared = shared_, id = *id_](boost::system::error_code stopped) {
-      const auto found = shared->requests.find(id);
-      if (stopped || found == shared->requests.end()) return;
-      Request& request = *found->second;
-      request.shed();
-      request.end({transfer::FetchEnd::Kind::canceled, {}});
-    });
   }
 
   void end(const transfer::FetchEnd& how) {
@@ -101,18 +80,16 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
   std::optional<std::uint64_t> length_;
   std::uint64_t received_ = 0;
   bool is_waiting_ = true;
-  bool is_shed_ = false;
 };
 
 SegmentControl::SegmentControl(boost::asio::any_io_executor executor, CoreInput input)
     : executor_(std::move(executor)),
       shared_(std::make_shared<Shared>(Shared{std::move(input), {}})) {}
 
-content::OriginAdvice SegmentControl::advise(const std::string& origin, std::uint64_t bytes,
-                                             bool is_prefetch) {
+content::OriginAdvice SegmentControl::advise(const std::string& origin, std::uint64_t bytes) {
   content::OriginAdvice advice;
   shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
-    advice = exchange.advise(now, origin, bytes, is_prefetch);
+    advice = exchange.advise(now, origin, bytes);
   });
   return advice;
 }
@@ -125,11 +102,6 @@ std::unique_ptr<mirror::UpstreamRequest> SegmentControl::govern(
 void SegmentControl::start(FetchId id) {
   const auto found = shared_->requests.find(id);
   if (found != shared_->requests.end()) found->second->wake();
-}
-
-void SegmentControl::cancel(FetchId id) {
-  const auto found = shared_->requests.find(id);
-  if (found != shared_->requests.end()) found->second->shed();
 }
 
 void SegmentControl::stop() {

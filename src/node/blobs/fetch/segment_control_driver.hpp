@@ -21,14 +21,13 @@ class SegmentControl final : public content::OriginControl {
   SegmentControl(boost::asio::any_io_executor executor, CoreInput input);
   ~SegmentControl() override { stop(); }
 
-  [[nodiscard]] content::OriginAdvice advise(const std::string& origin, std::uint64_t bytes,
-                                             bool is_prefetch) override;
+  [[nodiscard]] content::OriginAdvice advise(const std::string& origin,
+                                             std::uint64_t bytes) override;
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> govern(
       content::SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) override;
 
-  /// The exchange's StartFetch and CancelFetch. Unknown ids are ignored.
+  /// The exchange's StartFetch. Unknown ids are ignored.
   void start(FetchId id);
-  void cancel(FetchId id);
   /// The exchange gets no further input.
   void stop();
 

@@ -73,7 +73,7 @@ def _(context):
     old = store.put("key", os.urandom(40 * MIB))
     node = start_nodes(context, 1, store, NEVER).nodes[0]
     client = s3(node)
-    expect(client.read(BACKED, "key", byte_range(0, 2 * MIB)) == old[:2 * MIB], "the start of the old version")
+    expect(client.read(BACKED, "key", byte_range(0, 8 * MIB)) == old[:8 * MIB], "the start of the old version")
     wait_cached(node, 8 * MIB)
     expect(store.relay.sent_bytes() < len(old), "the node has fetched all of the old version, so this case shows nothing")
     new = store.put("key", os.urandom(len(old)))

@@ -41,7 +41,6 @@ class Uncommitted:
         wait_cached(self._fetcher, len(self.content))
 
     def expect_taken_once(self):
-        """A reader leaves a relay that is late by a second, which a busy machine can cause."""
         size = len(self.content)
         wait_cached(self.reader, size)
         wait_same_index([self._fetcher, self.reader])
@@ -73,5 +72,4 @@ def _(context):
         pair.commit()
         expect(first + response.read() == pair.content, "the object")
     pair.expect_taken_once()
-    # A known defect: the fetcher may go on relaying a segment that the reader now takes as a finished blob.
-    print(f"  the reader discarded {pair.surplus_bytes() / MIB:.1f} MiB")
+    expect(pair.surplus_bytes() < SEGMENT, f"the fetcher sent {pair.surplus_bytes()} bytes twice")

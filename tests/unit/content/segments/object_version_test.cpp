@@ -63,17 +63,25 @@ TEST_SUITE("content/object_version") {
     CHECK_FALSE(ObjectVersion{1, "", 0, {}}.has_strong_etag());
   }
 
-  TEST_CASE("scattered small reads fetch a segment only when they add up to an eighth of it") {
+  TEST_CASE("scattered small reads fetch chunks only when they add up to an eighth of a segment") {
     constexpr std::uint64_t size = limits::GiB;
     constexpr std::uint64_t read = 128 * limits::KiB;
     ReadPattern pattern;
     for (std::uint64_t i = 0; i < 8; ++i) {
       const ByteRange range{2 * i * read, (2 * i + 1) * read - 1};
-      CHECK_FALSE(pattern.is_bulk(range, size));
-      CHECK((pattern.add_part(range) >= ReadPattern::small_bytes) == (i == 7));
+      CHECK_FALSE(pattern.add(range, size).is_bulk);
+      CHECK(pattern.add_part(range) == (i == 7));
     }
-    CHECK(pattern.is_bulk({15 * read, 15 * read + 9}, size));  // it continues the last read
-    CHECK(pattern.is_bulk({0, 2 * limits::MiB}, size));
-    CHECK(pattern.is_bulk({5, 9}, segment_bytes));
+    CHECK(pattern.add({15 * read, 15 * read + 9}, size).is_bulk);  // it continues the last read
+    CHECK(pattern.add({0, 2 * limits::MiB}, size).is_bulk);
+    CHECK(ReadPattern().add({5, 9}, segment_bytes).is_bulk);
+  }
+
+  TEST_CASE("a run of ranges is read ahead, unless the client sends them in parallel") {
+    ReadPattern pattern;
+    CHECK(pattern.add({600, 1199}, limits::GiB).ahead_bytes == 0);
+    const ReadPattern::Plan running = pattern.add({1200, 1799}, limits::GiB);
+    CHECK(running.ahead_bytes == 200);
+    CHECK(pattern.add({1800, 2399}, limits::GiB).ahead_bytes == 0);
   }
 }

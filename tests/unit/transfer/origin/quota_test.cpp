@@ -108,7 +108,7 @@ TEST_SUITE("transfer/long_responses") {
       rig.now += 600ms;
       static_cast<void>(requests.received(rig.now, lead, mebibytes * limits::MiB, is_behind));
     };
-    requests.answered(rig.now, lead);
+    requests.answered(rig.now, lead, false);
     const FetchId tail = start({16, 64}, {128});
     CHECK(fetches.may_yield(tail));
     CHECK_FALSE(fetches.may_yield(lead));

@@ -127,6 +127,9 @@ TEST_SUITE("transfer/session_message") {
     check_golden(FollowMessage{tag(), 300}, "930f" + tag_msg + "cd012c");
     check_golden(HearMessage{tag()}, "9211" + tag_msg);
     check_golden(LostMessage{tag(), ChunkIndex{2}, {0, 255}}, "9412" + tag_msg + "029200ccff");
+    check_golden(WantRangesMessage{tag(), std::nullopt}, "9413" + tag_msg + "c2c0");
+    check_golden(WantRangesMessage{tag(), {{{0, 4}, {9, 300}}}, true},
+                 "9413" + tag_msg + "c394000409cd012c");
     check_golden(ReachedMessage{tag(), 5, {Midstate{filled<32>(0x44)}}},
                  "9410" + tag_msg + "05c420" + times("44", 32));
     check_golden(GetMidstatesMessage{tag()}, "9208" + tag_msg);
@@ -203,6 +206,8 @@ TEST_SUITE("transfer/session_message") {
     CHECK_FALSE(decodes(HeadMessage{tag(), 1024 * 1024 - 1, {}, {}, {}, {}}));  // one chunk
     CHECK(decodes(FollowMessage{tag(), limits::chunks_per_blob_max}));
     CHECK_FALSE(decodes(FollowMessage{tag(), limits::chunks_per_blob_max + 1}));
+    CHECK_FALSE(decodes(WantRangesMessage{tag(), {{{0, 4}, {3, 5}}}}));
+    CHECK_FALSE(decodes(WantRangesMessage{tag(), {{{0, 4}, {5, 5}}}}));
     CHECK(decodes(LostMessage{tag(), ChunkIndex{2}, {}}));
     CHECK_FALSE(decodes(LostMessage{tag(), ChunkIndex{2}, {256}}));
     CHECK_FALSE(decodes(LostMessage{tag(), ChunkIndex{2}, std::vector<std::uint32_t>(257)}));
