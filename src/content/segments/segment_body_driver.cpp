@@ -5,6 +5,7 @@
 #include "http/error.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace waggle::mirror {
@@ -115,8 +116,7 @@ void SegmentBody::open_slot(Slot& slot) {
       fetches_->running(object_, index) || fetches_->parked().reach(object_, slot.part.first);
   const bool is_worth_chunks = object_.known->pattern.add_part(slot.part) || plan_.is_bulk ||
                                object_.source->always_shares || is_running;
-  // A client is served by the server after a failure, whereas a job needs the blob.
-  slot.fetches_left = on_piece_ ? 2 : unsigned{is_worth_chunks};
+  slot.fetches_left = on_piece_ || is_worth_chunks ? 2 : 0;
   if (is_running || slot.fetches_left == 0 || fetches_->held(object_, index))
     return open_reader(slot);
   slot.is_locating = true;
@@ -129,8 +129,10 @@ void SegmentBody::open_slot(Slot& slot) {
 }
 
 ByteRange SegmentBody::wanted_of(const Slot& slot) const {
-  const std::uint64_t ahead_end =
-      (range_.last + 1 + plan_.ahead_bytes) / limits::chunk_bytes_min * limits::chunk_bytes_min;
+  // Reading ahead in steps keeps the requests few.
+  const std::uint64_t step =
+      std::clamp(std::bit_floor(plan_.ahead_bytes), limits::chunk_bytes_min, segment_bytes);
+  const std::uint64_t ahead_end = (range_.last + 1 + plan_.ahead_bytes) / step * step;
   const std::uint64_t last = std::max(slot.part.last + 1, ahead_end) - 1;
   return {std::max(slot.part.first, rest_.first),
           std::min(last, object_.known->version.segment(slot.index()).last)};
@@ -197,7 +199,13 @@ boost::asio::awaitable<std::optional<Result<BodyPart>>> SegmentBody::read_piece(
   const auto part = co_await slot.reader->next(rest, deadline);
   // The bytes that were sent have failed their digest, so no other source may complete them.
   if (part || part.error() == MirrorError::changed) co_return part;
-  if (!content::is_interruption(part.error())) open_reader(slot);
+  if (content::is_interruption(part.error())) co_return std::nullopt;
+  // A second swarm would get the same refusal.
+  if (slot.fetch &&
+      (part.error() == MirrorError::not_found || part.error() == MirrorError::no_credential) &&
+      !on_piece_)
+    slot.fetches_left = 0;
+  open_reader(slot);
   co_return std::nullopt;
 }
 

@@ -95,6 +95,11 @@ SwarmReader::~SwarmReader() {
   deps_.swarms.remove_reader(swarm_, id_);
   deps_.input([this](TimePoint now, transfer::Exchange& exchange) {
     exchange.remove_reader(now, swarm_, id_);
+    // The file may have dropped a damaged chunk, which only a new swarm would fetch again.
+    const auto status = failure_ && failure_->error == MirrorError::not_stored
+                            ? exchange.status(swarm_)
+                            : std::nullopt;
+    if (status) exchange.close_unread(now, status->key.digest);
   });
 }
 

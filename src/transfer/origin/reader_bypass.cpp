@@ -79,8 +79,10 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
     return readers_.patience() * (is_segment ? tuning_.queued_segment_factor : 2);
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
-    return readers_.patience() *
-           (do_peers_deliver && readers_.read_ahead() != ReadAhead::eager ? 2 : 1);
+    return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&
+                                          readers_.read_ahead() != ReadAhead::eager
+                                      ? 2
+                                      : 1);
   if (!do_peers_deliver) return reader.patience;
   // Peers are delivering. On full links an origin request would only delay everybody's bytes.
   const Duration extra =

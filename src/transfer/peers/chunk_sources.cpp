@@ -38,7 +38,8 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
   if (relays_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
       relays_.pending_crec(chunk) != nullptr && relays_.failures().empty())
     return true;
-  if (list_.is_awaited(now) && do_holders_serve(now)) return true;
+  // A peer that has just completed the blob is useless until its list is here.
+  if (partial_wanters().has_slice_readers() && do_holders_serve(now)) return true;
   // A chunk that was wrong here, and that only one peer claims, may have been wrong everywhere.
   return any_peer_has(now, chunk) &&
          (!relays_.failures().contains(chunk) || peers_.availability().count(chunk) > 1);

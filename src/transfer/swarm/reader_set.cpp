@@ -4,6 +4,7 @@
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <utility>
 #include <vector>
@@ -46,7 +47,16 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
   has_ranges_ = has_ranges_ || end > 0;
   has_continued_ = has_continued_ || run > 0;
   asked_end_ = std::max(asked_end_, end);
+  // A range that waits for the proof needs all chunks, but the crowd may be in mid-transfer.
+  if (end == 0 && lazy && are_sparse() && read_ahead_ == ReadAhead::frugal &&
+      2 * blob_.have_bytes() > *blob_.size()) {
+    end = *blob_.size();
+    asked_.add(0, end);
+    needs_proof_ = true;
+  }
   if (end == 0 || eager_run >= tuning().sequential_bytes) want_all();
+  // Reading ahead in steps keeps the requests few.
+  const std::uint64_t ahead = run / ReadRuns::ahead_one_in, step = std::bit_floor(ahead / 2 + 1);
   SwarmReader& added = readers_[id];
   added = {.offset = offset,
            .waiting_since = now,
@@ -54,7 +64,7 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
            .lazy = lazy,
            .patience = patience_,
            .end = end + tuning().read_ahead_factor * eager_run,
-           .ahead_end = read_ahead_ == ReadAhead::frugal ? end + run / ReadRuns::ahead_one_in : 0};
+           .ahead_end = read_ahead_ == ReadAhead::frugal ? (end + ahead) / step * step : 0};
   want_range(added);
   if (lazy) {
     const Duration jitter =
@@ -110,16 +120,18 @@ void ReaderSet::want_range(const SwarmReader& reader) {
   const bool is_most = read_ahead_ == ReadAhead::eager
                            ? asked_.bytes() >= layout.size() / 2
                            : ReadRuns::is_nearly_all(asked_.bytes(), layout.size());
-  if (is_most && read_ahead_ != ReadAhead::none) return want_all();
+  if (is_most && read_ahead_ == ReadAhead::eager) return want_all();
   std::uint64_t ahead_end = reader.ahead_end;
-  if (is_crowd_in_order_ && has_continued_ && are_in_order() && asked_end_ > limits::MiB)
+  if (is_in_crowd())
     ahead_end = std::max(ahead_end,
                          reader.offset - reader.offset % limits::MiB + tuning().crowd_window_bytes);
   const std::uint64_t end = std::min(
       layout.size(),
       std::max({reader.offset + 1, reader.end, ahead_end - ahead_end % layout.chunk_bytes()}));
-  for (auto i = wanted_.find(false, to_value(*first)); i && *i * layout.chunk_bytes() < end;
-       i = wanted_.find(false, *i)) {
+  // The rest is wanted without a change of rules, which would stall a crowd.
+  const bool takes_rest = is_most && read_ahead_ == ReadAhead::frugal;
+  for (auto i = wanted_.find(false, takes_rest ? 0 : to_value(*first));
+       i && (takes_rest || *i * layout.chunk_bytes() < end); i = wanted_.find(false, *i)) {
     wanted_.set(*i);
     if (!blob_.have().test(*i)) ++version_;
   }

@@ -59,6 +59,10 @@ class ReaderSet {
   void tick() { wanted_earlier_ = std::exchange(wanted_at_tick_, wanted_); }
   /// See PartialWanters::do_all_read_in_order.
   void set_crowd_in_order(bool is_in_order);
+  /// Nothing has arrived for a while. A range that waits for the proof then turns to claims.
+  void stalled() {
+    if (needs_proof_) want_all();
+  }
   void set_read_ahead(ReadAhead mode) { read_ahead_ = mode; }
   void set_ahead(TimePoint now, ReaderId id, bool is_ahead);
 
@@ -104,6 +108,10 @@ class ReaderSet {
   [[nodiscard]] bool are_sparse() const { return are_partial() && blob_.size(); }
   /// True if the ranges so far form one run from the first byte.
   [[nodiscard]] bool are_in_order() const { return asked_.bytes() == asked_end_; }
+  /// True if this node and several others read on in order.
+  [[nodiscard]] bool is_in_crowd() const {
+    return is_crowd_in_order_ && has_continued_ && are_in_order() && asked_end_ > limits::MiB;
+  }
   [[nodiscard]] ReadAhead read_ahead() const { return read_ahead_; }
   /// True if the wanted chunks are fetched before a reader gets to them, also between two readers.
   [[nodiscard]] bool are_slicing() const { return are_sparse() && read_ahead_ != ReadAhead::eager; }
@@ -149,6 +157,7 @@ class ReaderSet {
   bool is_crowd_in_order_ = false;
   bool has_ranges_ = false;
   bool wants_all_ = false;
+  bool needs_proof_ = false;
   Bitfield wanted_, wanted_at_tick_, wanted_earlier_;  ///< by chunk, while the readers are sparse
   std::uint64_t version_ = 1;
 };

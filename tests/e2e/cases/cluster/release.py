@@ -20,8 +20,9 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry, digest_of, error
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3
+from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, wait_cached, wait_same_index
 from harness.process import Scratch, wait_for
+from harness.s3_client import byte_range
 
 from .release_builds import (builds, close, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
                              release_commit, wait_complete, write)
@@ -301,7 +302,7 @@ def _(context):
     expect_no_blame(nodes)
 
 
-@case("old and new nodes fetch an object of a backed bucket and a model once")
+@case("old and new nodes fetch a model once, and share complete segments of an object")
 def _(context):
     if is_first_release():
         raise Skip("this release serves no objects or models")
@@ -309,12 +310,19 @@ def _(context):
     weights, content = os.urandom(24 * MIB), store.put("key", os.urandom(48 * MIB))
     hub.add("org/model", {"model.safetensors": Lfs(weights)})
     old, new = mixed_cluster(context, hub, merged(hub.config(), {"objects": {"buckets": {BACKED: store.bucket_config()}}}))
+    half = len(content) // 2
+    for node, first in ((old[0], 0), (new[0], half)):
+        expect(s3(node).read(BACKED, "key", byte_range(first, half)) == content[first:first + half], f"{node.name}: wrong half")
+        wait_cached(node, half)
+    wait_same_index(old + new)
     at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object"), old + new)
     at_once(lambda node: expect(http_get(f"{node.huggingface}/org/model/resolve/main/model.safetensors").body == weights,
                                 f"{node.name}: wrong weights"), old + new)
     for origin, share in (("store", store.relay.sent_bytes() / len(content)), ("Hub", hub.file_bytes() / len(weights))):
         print(f"  the {origin} sent {share:.3f} times the file")
         expect_copies(share, origin)
+    cold = store.put("cold", os.urandom(20 * MIB))
+    at_once(lambda node: expect(s3(node).read(BACKED, "cold") == cold, f"{node.name}: wrong cold object"), old + new)
     expect_no_blame(old + new)
 
 
