@@ -226,7 +226,8 @@ namespace {
 void close_idle_segments(TimePoint now, transfer::Exchange& exchange,
                          const cache::Catalog& catalog) {
   constexpr std::uint64_t quota_one_in = 16;
-  const std::uint64_t idle_max = std::max(catalog.quota_bytes() / quota_one_in, limits::extent_bytes);
+  const std::uint64_t idle_max =
+      std::max(catalog.quota_bytes() / quota_one_in, limits::extent_bytes);
   if (catalog.reserved() <= idle_max) return;
   const std::vector<transfer::SwarmStatus> swarms = exchange.swarms();
   std::uint64_t idle = 0;
