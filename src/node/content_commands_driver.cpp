@@ -89,8 +89,8 @@ void ContentCommands::execute(const transfer::CommitBlob& commit) {
 }
 
 void ContentCommands::execute(const transfer::CloseBlob& close) {
+  content_.swarm_closed(close.swarm, close.discard);  // first, because it examines the file
   payload_.close_blob(close);
-  content_.swarm_closed(close.swarm, close.discard);
   // After a discard the swarm starts over and still needs its upstream locations.
   if (!close.discard) fetches_.swarm_closed(close.swarm);
 }

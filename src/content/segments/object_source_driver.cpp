@@ -11,6 +11,14 @@
 #include <utility>
 
 namespace waggle::mirror {
+namespace {
+
+/// A stream is its client's last source, so it outlasts the restart of a server or a proxy.
+constexpr Duration outage_max = std::chrono::seconds(4);
+/// The cluster's own reading ahead may be what uses up the server's connections.
+constexpr Duration throttling_max = std::chrono::seconds(20);
+
+}  // namespace
 
 std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object, const ByteRange& range) {
   const ObjectVersion& version = object.known->version;
@@ -40,8 +48,7 @@ RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
 boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView buffer) {
   const std::size_t bytes_min = std::exchange(has_bytes_, true) ? buffer.size() : 1;
   Backoff backoff(resume_policy);
-  // The cluster's own reading ahead may be what uses up the server's connections.
-  const TimePoint throttled_until = steady_now() + std::chrono::seconds(20);
+  const TimePoint began = steady_now();
   buffer = buffer.first(std::min<std::uint64_t>(buffer.size(), rest_.size()));
   for (;;) {
     if (is_canceled_) co_return MirrorError::canceled;
@@ -62,7 +69,8 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
     // The servers behind one URL may give the same file different ETags.
     const bool is_final =
         error == MirrorError::changed ? object_.source->is_s3 : is_permanent(error);
-    const bool may_wait = std::exchange(is_throttled_, false) && steady_now() < throttled_until;
+    const Duration patience = std::exchange(is_throttled_, false) ? throttling_max : outage_max;
+    const bool may_wait = error != MirrorError::changed && steady_now() - began < patience;
     if (is_final || !may_retry_ || (backoff.is_exhausted() && !may_wait)) co_return error;
     const Duration asked =
         std::min<Duration>(retry_after_.value_or(Duration::zero()), std::chrono::seconds(2));

@@ -29,7 +29,10 @@ class SegmentCopies {
   /// For a read that should be able to finish if the object is deleted.
   [[nodiscard]] virtual Lease lease_object(SubjectId object) = 0;
   /// That read opens a segment, which is then linked and read, unless the object was deleted.
+  /// @param blob  or the stand-in of a partial file
   virtual void open_segment(SubjectId object, const Lease& read, const Digest& blob) = 0;
+  /// The partial files that `partial` has now are deleted once this node has `blob`.
+  virtual void supersede(const Digest& partial, const Digest& blob) = 0;
   /// Deletes the object's blobs, except those that are pinned, mounted or part of other content.
   virtual void free_object(SubjectId object) = 0;
   /// True while lease_object() has a holder, until free_object().

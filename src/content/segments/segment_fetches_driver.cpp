@@ -20,9 +20,9 @@ constexpr Duration fetch_sweep_period = std::chrono::milliseconds(250);
 constexpr Duration cache_full_for = std::chrono::seconds(5);
 
 /// Not by SHA-256, so that nobody can make a blob which has this digest.
-Digest stand_in_for(std::string_view name) {
+Digest stand_in_for(const SourcedVersion& object, std::uint64_t index) {
   std::array<std::byte, 32> hash{};
-  blake2b(hash, as_bytes(name));
+  blake2b(hash, as_bytes(segment_name(object.name(), index)));
   return {DigestAlgorithm::sha256, hash};
 }
 
@@ -43,6 +43,7 @@ std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
     return std::nullopt;
   if (known->source != content::Source::local)
     deps_.lookups.keep(name, named->encode(), Reach::node);
+  deps_.copies.supersede(stand_in_for(object, index), named->piece.digest);
   return named->piece;
 }
 
@@ -77,6 +78,7 @@ asio::awaitable<Result<UploadedPiece>> SegmentFetches::store_upload(
 void SegmentFetches::name(const SourcedVersion& object, std::uint64_t index,
                           const content::Piece& piece) {
   deps_.copies.link(object.source->subject.item, piece.digest);
+  deps_.copies.supersede(stand_in_for(object, index), piece.digest);
   deps_.lookups.keep(segment_name(object.source->identity, index),
                      SegmentRecord{piece, object.known->tag}.encode(), Reach::cluster);
 }
@@ -128,9 +130,13 @@ std::unique_ptr<PieceReader> SegmentFetches::read(SegmentFetch& fetch, const Sou
                                                   std::uint64_t reach) {
   owner.fallback = segment_origin(object, fetch.index, parked_, reach);
   content::BlobRef blob =
-      blob_of_holders(stand_in_for(segment_name(object.name(), fetch.index)),
+      blob_of_holders(stand_in_for(object, fetch.index),
                       object.known->version.segment(fetch.index).size(), std::move(owner));
   blob.policy.hold_tail = false;  // the digest will prove nothing
+  if (blob.policy.sparse) {       // only such a reader leaves a partial file
+    object.source->on_segment(blob.digest);
+    deps_.copies.open_segment(object.source->subject.item, fetch.lease, blob.digest);
+  }
   auto reader = std::make_unique<PieceReader>(executor_, *fetch.blob, blob, range);
   fetch.opener.reset();
   fetch.was_idle = false;
@@ -170,6 +176,7 @@ void SegmentFetches::conclude(const std::shared_ptr<SegmentFetch>& fetch,
     fetch->piece = {*digest, object.known->version.segment(fetch->index).size()};
     object.source->on_segment(*digest);
     deps_.copies.open_segment(object.source->subject.item, fetch->lease, *digest);
+    deps_.copies.supersede(*digest, *digest);  // ranges that came from an earlier holder
     deps_.lookups.keep(segment_name(object.source->identity, fetch->index),
                        SegmentRecord{*fetch->piece, object.known->tag}.encode(),
                        fetch->blob->is_fetched_here() ? Reach::cluster : Reach::node);

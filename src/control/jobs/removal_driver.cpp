@@ -73,8 +73,9 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     for (const Digest& blob : blobs_) {
       const bool stays = deps_.pins.table().is_pinned(blob) || inventory.holds().is_replica(blob) ||
                          inventory.holds().is_mounted(blob) || inventory.has_needed_slices(blob);
-      if (!stays && !inventory.catalog().copies_of(blob).empty())
-        request_.remove(blob, lists_.contains(blob) ? uncounted : *progress_);
+      if (stays || inventory.catalog().copies_of(blob).empty()) continue;
+      close_idle_swarms(blob);
+      request_.remove(blob, lists_.contains(blob) ? uncounted : *progress_);
     }
     if (!has_found && std::ranges::any_of(blobs_, [&](const Digest& blob) {
           return inventory.holds().is_mounted(blob);
@@ -82,6 +83,13 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       progress_->warn("mounted files stay until `waggle umount`");
     co_await withdraw_publication();
     if (!is_canceled_) end_when_pins_are_saved(deps_.pins, progress_);
+  }
+
+  /// A swarm that waits for a client's next range keeps its partial file open.
+  void close_idle_swarms(const Digest& blob) {
+    if (!deps_.core.inventory().catalog().is_being_downloaded(blob)) return;
+    deps_.core.input(
+        [&](TimePoint now, transfer::Exchange& exchange) { exchange.close_unread(now, blob); });
   }
 
   /// Frees the name if its newest version has no holder left. Others may be removing it just now.

@@ -13,6 +13,7 @@
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/provisional_swarm_driver.hpp"
 #include "node/segments/small_copies_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 
@@ -49,6 +50,17 @@ Downloads::Role role_of(const content::BlobRef& blob, std::string_view origin_id
   if (transfer::mode_of(origin_id) == transfer::SwarmMode::transient)
     return Downloads::Role::transient;
   return blob.policy.lazy ? Downloads::Role::lazy : Downloads::Role::whole;
+}
+
+/// Removes the file of a provisional swarm that has ended, if one of its chunks failed a check.
+/// Others may be damaged too, and each would end another swarm. Returns true if it did so.
+bool remove_if_damaged(TimePoint now, Inventory& inventory, const cache::PartialHandle& partial) {
+  if (!partial || !transfer::is_provisional(partial->origin()) || partial->take_dropped().empty())
+    return false;
+  static_cast<void>(inventory.remove(now, partial->digest()));
+  logger(LogModule::cache)
+      .warn("a partly cached segment of an object is corrupt on disk; removed it from the cache");
+  return true;
 }
 
 MirrorError reader_error_of(transfer::SwarmError error) {
@@ -454,14 +466,16 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     const Duration interval = std::min<Duration>(first_byte_ / 4, trickle_interval_max);
     trickle = std::make_unique<Trickle>(strand_, deps_.payload, deps_.metrics, blob, interval);
   }
-  content::BlobRef read = blob;
   const bool needs_proof = (lazy_reads_from_upstream_ || withholds) && !blob.policy.can_fall_back;
   // A long range would come twice if it were passed through.
-  if (needs_proof && blob.policy.sparse && range && !range->is_within(limits::extent_bytes))
-    read.policy.lazy = read.policy.sparse = false;
+  if (needs_proof && blob.policy.sparse && range && !range->is_within(limits::extent_bytes)) {
+    content::BlobRef whole = blob;
+    whole.policy.lazy = whole.policy.sparse = false;
+    return std::make_unique<SwarmReader>(reader_deps(), *swarm, whole, range, std::move(trickle));
+  }
   Reader reader =
-      std::make_unique<SwarmReader>(reader_deps(), *swarm, read, range, std::move(trickle));
-  if (!read.policy.lazy || !needs_proof) return reader;
+      std::make_unique<SwarmReader>(reader_deps(), *swarm, blob, range, std::move(trickle));
+  if (!blob.policy.lazy || !needs_proof) return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
   const char* cause = withholds ? "transfer.early_bytes is own" : "mirror.lazy_reads is upstream";
   return open_direct(blob, range, cause, std::move(reader));
@@ -551,14 +565,17 @@ void ContentDriver::swarm_committed(SwarmId swarm) {
 }
 
 void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
+  remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
   if (!discard) deps_.gate.swarm_ended(swarm);
   swarms_.close(swarm, discard);
 }
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
   deps_.gate.swarm_ended(swarm);
+  const bool was_damaged =
+      remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
   if (const auto found = provisional_.find(swarm); found != provisional_.end())
-    found->second->failed(reader_error_of(error));
+    found->second->failed(was_damaged ? MirrorError::rotten : reader_error_of(error));
   // After this error the reader of a transient swarm continues from another source.
   if (streams_.memory().remove(swarm)) error = transfer::SwarmError::store_failed;
   if (error == transfer::SwarmError::bad_upstream) {

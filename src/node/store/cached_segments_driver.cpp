@@ -135,6 +135,10 @@ void CachedSegments::open_segment(content::SubjectId object, const Lease& read,
   note_read(blob);
 }
 
+void CachedSegments::supersede(const Digest& partial, const Digest& blob) {
+  if (has_partials(partial)) superseded_.insert_or_assign(partial, blob);
+}
+
 void CachedSegments::free_object(content::SubjectId object) {
   // 0 owns the segments of all plain URLs.
   if (object == 0) return;
@@ -172,6 +176,7 @@ bool CachedSegments::is_other_content(const Digest& blob) const {
 
 void CachedSegments::discard(const Digest& blob) {
   if (is_other_content(blob)) return;
+  if (!deps_.core.inventory().holds().is_protected(blob)) remove_partials(blob);
   // maintain() comes back to it.
   if (deps_.core.inventory().catalog().is_being_downloaded(blob))
     return owners_.extend(nullptr, blob);
@@ -179,11 +184,36 @@ void CachedSegments::discard(const Digest& blob) {
   deps_.core.pump();
 }
 
+bool CachedSegments::has_partials(const Digest& digest) const {
+  return std::ranges::any_of(deps_.core.inventory().catalog().copies_of(digest),
+                             [](const auto& copy) { return copy.first.origin.has_value(); });
+}
+
+void CachedSegments::remove_partials(const Digest& digest) {
+  Inventory& inventory = deps_.core.inventory();
+  // The hold below would cancel the removal of an obsolete copy.
+  if (!has_partials(digest) || inventory.holds().is_obsolete(digest)) return;
+  deps_.core.input(
+      [&](TimePoint now, transfer::Exchange& exchange) { exchange.close_unread(now, digest); });
+  inventory.hold(digest, cache::Hold::writer);  // spares a complete copy
+  static_cast<void>(inventory.remove(deps_.core.now(), digest));
+  inventory.release_hold(deps_.core.now(), digest, cache::Hold::writer);
+  deps_.core.pump();
+}
+
+void CachedSegments::remove_superseded() {
+  for (const auto& [partial, blob] : superseded_) {
+    if (deps_.core.inventory().size_here(blob)) remove_partials(partial);
+  }
+  std::erase_if(superseded_, [this](const auto& entry) { return !has_partials(entry.first); });
+}
+
 boost::asio::awaitable<void> CachedSegments::maintain() {
   for (;;) {
     co_await sleep_for(std::chrono::seconds(1));
     owners_.expire_peer_leases(deps_.core.now());
     for (const Digest& blob : owners_.take_unused()) discard(blob);
+    remove_superseded();
   }
 }
 

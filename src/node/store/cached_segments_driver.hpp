@@ -9,6 +9,7 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,7 @@ class CachedSegments final : public content::SegmentCopies {
   void link(content::SubjectId object, const Digest& blob) override;
   [[nodiscard]] Lease lease_object(content::SubjectId object) override;
   void open_segment(content::SubjectId object, const Lease& read, const Digest& blob) override;
+  void supersede(const Digest& partial, const Digest& blob) override;
   void free_object(content::SubjectId object) override;
   [[nodiscard]] bool is_being_read(content::SubjectId object) const override {
     return owners_.is_being_read(object);
@@ -63,6 +65,10 @@ class CachedSegments final : public content::SegmentCopies {
   /// @param rest  of the journal; a whole takes its slices from there
   void replay(const OwnerChange& change, ByteView& rest);
   void discard(const Digest& blob);
+  [[nodiscard]] bool has_partials(const Digest& digest) const;
+  /// Spares those that have a reader or are being committed.
+  void remove_partials(const Digest& digest);
+  void remove_superseded();
   boost::asio::awaitable<void> maintain();
   void record(const OwnerChange& change);
   /// Also forgets the links of blobs that have gone.
@@ -70,6 +76,7 @@ class CachedSegments final : public content::SegmentCopies {
 
   Deps deps_;
   cache::SegmentOwners owners_;
+  std::map<Digest, Digest> superseded_;  ///< see supersede(); at most one for each partial file
   Journal journal_;
 };
 
