@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -17,6 +18,15 @@ class ReadRuns {
   /// True if reading ahead of so many bytes would bring the rest of the file.
   [[nodiscard]] static constexpr bool is_nearly_all(std::uint64_t bytes, std::uint64_t size) {
     return bytes + bytes / ahead_one_in >= size;
+  }
+
+  /// Where reading ahead ends, at most `ahead_bytes` beyond `end`. It moves in steps of a power of
+  /// two, which keeps the requests few.
+  [[nodiscard]] static constexpr std::uint64_t ahead_end(std::uint64_t end,
+                                                         std::uint64_t ahead_bytes,
+                                                         std::uint64_t step_max) {
+    const std::uint64_t step = std::bit_floor(std::max<std::uint64_t>(step_max, 1));
+    return (end + ahead_bytes) / step * step;
   }
 
   /// Records [begin, end). Returns the length of its run up to `end`, or 0 if it continues none.

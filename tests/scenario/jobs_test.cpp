@@ -54,6 +54,28 @@ TEST_SUITE("scenario/jobs") {
     }
   }
 
+  TEST_CASE("nodes that all read a blob in ranges keep up with their links") {
+    for (const std::uint64_t holders : {0U, 1U}) {
+      for (const std::uint64_t nodes : {4U, 8U}) {
+        auto plan = sim::JobPlan::draw(1, {.nodes = nodes,
+                                           .mib = 64,
+                                           .mbit = 80,
+                                           .zones = 1,
+                                           .holders = holders,
+                                           .slow = 0,
+                                           .spread_ms = 50,
+                                           .pattern = sim::ReadPattern::whole_ranges});
+        plan.ranges_at_once = 1;
+        const auto result = sim::run_job(plan);
+        INFO(sim::job_table(plan, result));
+        for (std::size_t i = 0; i < nodes; ++i) {
+          if (plan.nodes[i].is_holder) continue;
+          CHECK(result.nodes[i].time.value() <= sim::time_bound(plan, plan.nodes[i]) * 5 / 4);
+        }
+      }
+    }
+  }
+
   TEST_CASE("the chunks that a drawn reader touches fit into its bound") {
     for (const std::uint64_t seed : sim::seeds(2000)) {
       CAPTURE(seed);

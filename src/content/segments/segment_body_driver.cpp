@@ -5,7 +5,6 @@
 #include "http/error.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 namespace waggle::mirror {
@@ -129,10 +128,9 @@ void SegmentBody::open_slot(Slot& slot) {
 }
 
 ByteRange SegmentBody::wanted_of(const Slot& slot) const {
-  // Reading ahead in steps keeps the requests few.
-  const std::uint64_t step =
-      std::clamp(std::bit_floor(plan_.ahead_bytes), limits::chunk_bytes_min, segment_bytes);
-  const std::uint64_t ahead_end = (range_.last + 1 + plan_.ahead_bytes) / step * step;
+  const std::uint64_t ahead_end =
+      ReadRuns::ahead_end(range_.last + 1, plan_.ahead_bytes,
+                          std::clamp(plan_.ahead_bytes, limits::chunk_bytes_min, segment_bytes));
   const std::uint64_t last = std::max(slot.part.last + 1, ahead_end) - 1;
   return {std::max(slot.part.first, rest_.first),
           std::min(last, object_.known->version.segment(slot.index()).last)};

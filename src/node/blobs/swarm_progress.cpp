@@ -16,15 +16,6 @@ std::uint64_t SwarmProgress::add_chunk(ChunkIndex chunk, content::Source source)
   return present_.set(to_value(chunk)) ? layout_->chunk_size(chunk) : 0;
 }
 
-double SwarmProgress::add_requested(const mirror::ByteRange& range, std::uint64_t size) {
-  const BlobLayout layout(size);
-  if (requested_.size() != layout.chunk_count()) requested_ = Bitfield(layout.chunk_count());
-  for (auto i = to_value(layout.chunk_at(range.first)); i <= to_value(layout.chunk_at(range.last));
-       ++i)
-    requested_.set(i);
-  return static_cast<double>(requested_.count()) / layout.chunk_count();
-}
-
 void SwarmProgress::discard() {
   layout_.reset();
   is_proven_ = false;

@@ -5,7 +5,6 @@
 #include "base/blob_layout.hpp"
 #include "base/bytes.hpp"
 #include "content/blob_reader.hpp"
-#include "http/range.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -24,9 +23,6 @@ class SwarmProgress {
   std::uint64_t add_chunk(ChunkIndex chunk, content::Source source);
   /// The blob's first bytes, signed by their fetcher. They may arrive before the size.
   void set_head(Bytes head) { head_ = std::move(head); }
-  /// A client asks for a range of the blob. @return the share of all chunks that ranges have
-  /// touched
-  double add_requested(const mirror::ByteRange& range, std::uint64_t size);
   void set_proven() { is_proven_ = true; }
   void set_tainted() { is_tainted_ = true; }
   /// The downloaded bytes were wrong: forgets everything but the taint.
@@ -53,7 +49,6 @@ class SwarmProgress {
   std::vector<content::Source> sources_;
   Bitfield present_;
   Bytes head_;
-  Bitfield requested_;
   bool is_proven_ = false;
   bool is_tainted_ = false;
 };

@@ -3,7 +3,6 @@
 
 #include "base/io/page_cache_driver.hpp"
 #include "base/limits.hpp"
-#include "base/read_runs.hpp"
 #include "http/error.hpp"
 
 #include <algorithm>
@@ -13,8 +12,6 @@ namespace waggle::node {
 
 using mirror::MirrorError;
 
-/// A file counts as large if it is so many times as long as a footer.
-constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
 /// A client at ReadCursor's reserve gets a byte after half of its patience, within these bounds.
 constexpr Duration reserve_interval_min = std::chrono::milliseconds(50);
 constexpr Duration reserve_interval_max = std::chrono::seconds(1);
@@ -55,8 +52,6 @@ void SwarmReader::client_arrived() {
   });
 }
 
-// The range with the blob's last byte waits for the proof, unless it is a footer or the last slice.
-// Since the client may then read all the rest, the range that leaves no chunk unread waits too.
 std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec) {
   const SwarmProgress& progress = *deps_.swarms.find(swarm_);
   // A reader that needs the proof needs all of the blob.
@@ -73,17 +68,10 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   if (!blob.policy.hold_tail || blob.policy.can_fall_back || !blob.origin->is_server())
     return is_sparse ? end : 0;
   if (spec.kind == mirror::RangeSpec::Kind::open) return 0;
-  // A large file's footer may have been passed through, or read in an earlier swarm.
-  if (*size > footer_one_in * footer_bytes)
-    deps_.swarms.add_requested(swarm_, {*size - footer_bytes, *size - 1}, *size);
-  const double requested = deps_.swarms.add_requested(swarm_, *range, *size);
-  const auto requested_bytes = static_cast<std::uint64_t>(requested * static_cast<double>(*size));
-  const bool is_slice = is_sparse && !ReadRuns::is_nearly_all(requested_bytes, *size);
-  // A small file costs little, so only its footer is spared.
-  const bool is_spared =
-      *size >= footer_one_in * footer_bytes || (requested < 0.5 && range->size() <= footer_bytes);
-  if (end == *size && !(is_slice && is_spared)) return 0;
-  if (requested < 1) {
+  using Wait = content::TailGuard::Wait;
+  const Wait wait = deps_.swarms.tail_guard(swarm_).add(range->first, end, *size, is_sparse);
+  if (wait == Wait::at_file_end) return 0;
+  if (wait == Wait::none) {
     if (is_sparse) cursor_.hold_from(*size);
     return is_sparse ? end : 0;
   }

@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "content/blob_store.hpp"
+#include "content/tail_guard.hpp"
 #include "node/blobs/swarm_progress.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -65,10 +66,7 @@ class SwarmTable {
   void set_size(SwarmId swarm, std::uint64_t size);
   std::uint64_t add_chunk(SwarmId swarm, ChunkIndex chunk, content::Source source);
   void set_head(SwarmId swarm, Bytes head);
-  /// See SwarmProgress::add_requested.
-  double add_requested(SwarmId swarm, const mirror::ByteRange& range, std::uint64_t size) {
-    return swarms_[swarm].progress.add_requested(range, size);
-  }
+  [[nodiscard]] content::TailGuard& tail_guard(SwarmId swarm) { return swarms_[swarm].tail_guard; }
   void set_proven(SwarmId swarm);
   void set_tainted(SwarmId swarm);
   /// Offers bytes that are in no file yet to the swarm's readers.
@@ -86,6 +84,7 @@ class SwarmTable {
  private:
   struct Entry {
     SwarmProgress progress;
+    content::TailGuard tail_guard;
     std::set<ReaderId> readers;
     content::Protocol protocol = content::Protocol::oci;
     bool is_closed = false;

@@ -2,7 +2,6 @@
 #include "transfer/origin/origin_requests.hpp"
 
 #include "base/blob_layout.hpp"
-#include "base/timer_table.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -244,6 +243,7 @@ void OriginRequests::abandon_all(TimePoint now) {
   }
   for (const auto& response : responses_.open()) responses_.drop(response.fetch);
   fetches_.clear();
+  leases_.release_all(now, leased_blob());
   permits_.resize(now, 0);
   set_starving(false);
   window_->set_claiming(blob_.id(), false);
@@ -254,10 +254,8 @@ std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
   if (!fetch) return std::nullopt;
   close(now, id, *fetch);
   assembler_.refresh(fetch->next, fetch->end);
-  if (fetch->is_leased && is_among_slices() && sources_.wanter_count() > 0) {
-    if (fetched_.size() == fetched_max) fetched_.erase(fetched_.begin());
-    fetched_.push_back({{fetch->first, fetch->next}, now, fetch->renewed});
-  }
+  if (fetch->is_leased && is_among_slices() && sources_.wanter_count() > 0)
+    leases_.keep(now, leased_blob(), {fetch->first, fetch->next});
   if (fetch->is_leased && fetch->next < fetch->end)
     leases_.release(now, leased_blob(), {fetch->next, fetch->end});
   return fetch;
@@ -290,25 +288,12 @@ std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
   return leases_.acquire(now, leased_blob(), run, is_among_slices());
 }
 
-std::optional<TimePoint> OriginRequests::renewal_due() const {
-  std::optional<TimePoint> due;
-  for (const Fetched& run : fetched_) due = earliest(due, run.renewed + Leases::renew_period);
-  return due;
-}
-
 void OriginRequests::renew_leases(TimePoint now) {
   for (const auto& [id, fetch] : fetches_.all()) {
     if (!holds_leases(fetch) || fetch.canceled || now - fetch.renewed < Leases::renew_period)
       continue;
     fetches_.lease_renewed(now, id);
     leases_.renew(now, leased_blob(), {is_among_slices() ? fetch.first : fetch.next, fetch.end});
-  }
-  std::erase_if(fetched_,
-                [now](const Fetched& run) { return now - run.ended >= fetched_lease_time; });
-  for (Fetched& run : fetched_) {
-    if (now - run.renewed < Leases::renew_period) continue;
-    run.renewed = now;
-    leases_.renew(now, leased_blob(), run.chunks);
   }
 }
 

@@ -120,8 +120,6 @@ class OriginRequests {
   /// See Leases::acquire. Also empty while peers may yet turn out to have or to relay the chunks.
   [[nodiscard]] std::optional<ChunkRun> lease(TimePoint now, ChunkRun run);
   void renew_leases(TimePoint now);
-  /// When that is due although no request is running.
-  [[nodiscard]] std::optional<TimePoint> renewal_due() const;
 
  private:
   [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
@@ -156,15 +154,6 @@ class OriginRequests {
   RequestPermits permits_;
   SlicePace pace_;
   LongResponses responses_{out_};
-  /// Fetched chunks stay leased for a while among slices, because their HAVEs can wait for seconds
-  /// on full links.
-  struct Fetched {
-    ChunkRun chunks;
-    TimePoint ended, renewed;
-  };
-  static constexpr Duration fetched_lease_time = std::chrono::seconds(8);
-  static constexpr std::size_t fetched_max = 16;
-  std::vector<Fetched> fetched_;
   std::uint64_t unsized_lead_bytes_ = 0;  ///< what the lead asked for without knowing the size
   std::uint32_t last_tail_ = 0;  ///< the first chunk of the tail that is nearest to the lead
   std::size_t open_count_ = 0;

@@ -3,15 +3,6 @@
 
 namespace waggle::transfer {
 
-bool SegmentStart::widens(TimePoint now, std::uint64_t begin, std::uint64_t end) {
-  if (asked_.bytes() == 0 && 2 * begin < size_) is_widened_ = window_.segments().take_crowd(now);
-  asked_.add(begin, end);
-  const bool has_crowd = is_widened_ ? peers_.ready_count() >= 2 : readers_.is_in_crowd();
-  if (has_crowd && end == size_ && 2 * asked_.bytes() > size_)
-    window_.segments().crowd_moves_on(now);
-  return is_widened_;
-}
-
 void SegmentStart::size_heard(TimePoint now, std::uint64_t size) {
   if (blob_.size() || size != size_) return;
   if (readers_.are_partial()) blob_.plan_first_copy(true);

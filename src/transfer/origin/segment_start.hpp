@@ -28,9 +28,6 @@ class SegmentStart {
     size_ = size;
     upstream_.set_queued(true);
   }
-  /// A reader asks for [begin, end). Returns true if it should want the whole segment instead: for
-  /// a crowd that reads on in order, one claim is quicker than a lease for each range.
-  [[nodiscard]] bool widens(TimePoint now, std::uint64_t begin, std::uint64_t end);
   /// Another node states a size, so it has begun to fetch.
   void size_heard(TimePoint now, std::uint64_t size);
   /// Opens the file for this node's own fetch, unless there is one.
@@ -55,8 +52,6 @@ class SegmentStart {
   OriginWindow& window_;
   BlobLifecycle& lifecycle_;
   std::uint64_t size_ = 0;
-  ReadRuns asked_;
-  bool is_widened_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -212,8 +212,11 @@ CandidateSet::Group CandidateSet::own_group() const {
 }
 
 bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
-  return own_group().others >
-         tuning().wanters_per_scarce_holder * std::max(complete_peers, indexed_holders_);
+  const std::size_t holders = std::max(complete_peers, indexed_holders_);
+  // Readers of ranges cannot pull the rarest chunks first, so even two would ask for the same.
+  if (is_own_partial_)
+    return own_group().others >= partial_.idle_count() + std::max<std::size_t>(holders, 1);
+  return own_group().others > tuning().wanters_per_scarce_holder * holders;
 }
 
 bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called_slow) {

@@ -50,8 +50,7 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
     return false;
   if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
   // What the peer has from a holder comes without an attestation, so it would reject the request.
-  if (!peer.all && !list_.has_links() && partial_wanters().has_slice_readers() &&
-      do_holders_serve(now))
+  if (!peer.all && !list_.has_links() && !candidates_.is_all_whole() && do_holders_serve(now))
     return false;
   if (relief_.spares(now, peer, chunk)) return false;
   // Other peers have the chunk, or will have it in a moment.

@@ -50,6 +50,12 @@ class PartialWanters {
   [[nodiscard]] bool names_ranges(const NodeId& node) const {
     return contains(node) && stated_.contains(node);
   }
+  /// The nodes that have stated that they need nothing at present.
+  [[nodiscard]] std::size_t idle_count() const {
+    return static_cast<std::size_t>(std::ranges::count_if(wanters_, [this](const auto& entry) {
+      return entry.second.runs.empty() && stated_.contains(entry.first);
+    }));
+  }
   /// True once a node has wanted more than a header and a footer.
   [[nodiscard]] bool has_slice_readers() const { return has_slice_readers_; }
 

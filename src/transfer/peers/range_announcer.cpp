@@ -29,7 +29,7 @@ void RangeAnnouncer::withdraw() {
 WantRangesMessage RangeAnnouncer::statement() const {
   if (!readers_.are_partial()) return {blob_.tag(), std::nullopt};
   std::vector<ChunkRun> runs;
-  for (auto chunk = readers_.next_wanted(0); chunk; chunk = readers_.next_wanted(*chunk + 1)) {
+  for (auto chunk = readers_.next_accepted(0); chunk; chunk = readers_.next_accepted(*chunk + 1)) {
     if (!runs.empty() && runs.back().end == *chunk) {
       ++runs.back().end;
     } else if (runs.size() < WantRangesMessage::runs_max) {

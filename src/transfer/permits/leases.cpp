@@ -36,10 +36,46 @@ std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRu
   ChunkRun granted{run.first, run.first};
   while (granted.end < run.end && is_in(State::granted, blob.tag, granted.end))
     requests_.erase({blob.tag, granted.end++});
-  return granted.end > granted.first ? std::optional(granted) : std::nullopt;
+  if (granted.end == granted.first) return std::nullopt;
+  return note_held(now, blob, granted).run;
+}
+
+Leases::Held& Leases::note_held(TimePoint now, const Blob& blob, ChunkRun run) {
+  std::vector<Held>& runs =
+      held_.try_emplace(blob.tag, HeldOfBlob{blob.digest, {}}).first->second.runs;
+  std::erase_if(runs, [&](const Held& held) {
+    return held.run.end == run.end || now - held.renewed >= LeaseTable::lease_time;
+  });
+  if (runs.size() == held_runs_max) runs.erase(runs.begin());
+  return runs.emplace_back(Held{run, now, now});
+}
+
+void Leases::keep(TimePoint now, const Blob& blob, ChunkRun run) {
+  if (run.first >= run.end) return;
+  note_held(now, blob, run).kept_until = now + kept_for;
+  if (!renewal_at_) renewal_at_ = now + renew_period;
+}
+
+void Leases::renew_kept(TimePoint now) {
+  renewal_at_.reset();
+  for (auto& [tag, blob] : held_) {
+    for (Held& held : blob.runs) {
+      if (held.kept_until <= now) continue;
+      held.renewed = now;
+      renewal_at_ = now + renew_period;
+      tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, tag, held.run});
+    }
+  }
+}
+
+void Leases::release_all(TimePoint now, const Blob& blob) {
+  const auto ended = held_.extract(blob.tag);
+  if (ended.empty()) return;
+  for (const Held& held : ended.mapped().runs) release(now, blob, held.run);
 }
 
 void Leases::renew(TimePoint now, const Blob& blob, ChunkRun run) {
+  if (run.first < run.end) note_held(now, blob, run);
   tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, blob.tag, run});
 }
 
@@ -71,6 +107,7 @@ void Leases::handle_message(TimePoint now, const NodeId& from, const LeaseMessag
 
 void Leases::handle_timeout(TimePoint now) {
   table_.sweep(now);
+  if (renewal_at_ && *renewal_at_ <= now) renew_kept(now);
   for (auto it = requests_.begin(); it != requests_.end();) {
     const auto [tag, chunk] = it->first;
     if (Request& late = it->second; late.until <= now && late.repeats > 0) {
@@ -88,7 +125,7 @@ void Leases::handle_timeout(TimePoint now) {
 }
 
 std::optional<TimePoint> Leases::poll_timeout() const {
-  std::optional<TimePoint> next;
+  std::optional<TimePoint> next = renewal_at_;
   for (const auto& [key, request] : requests_) next = earliest(next, request.until);
   return next;
 }

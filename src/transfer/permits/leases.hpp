@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 namespace waggle::transfer {
 
@@ -44,6 +45,12 @@ class Leases {
   void renew(TimePoint now, const Blob& blob, ChunkRun run);
   /// The fetch of `run` ended early. An empty run is ignored.
   void release(TimePoint now, const Blob& blob, ChunkRun run);
+  /// Renews the leases of fetched chunks for `kept_for`, because their HAVEs can wait for seconds
+  /// on full links.
+  void keep(TimePoint now, const Blob& blob, ChunkRun run);
+  /// Due when the swarm ends. If this node is a holder then, others need the leases to take the
+  /// chunks from it.
+  void release_all(TimePoint now, const Blob& blob);
   /// True if another node held the chunk's lease a moment ago.
   [[nodiscard]] bool is_denied(const SwarmTag& tag, std::uint32_t chunk) const;
   [[nodiscard]] bool is_registrar_silent(const Digest& digest) const;
@@ -62,6 +69,19 @@ class Leases {
     std::uint32_t end = 0;      ///< of the run that was asked for
     std::uint32_t repeats = 0;  ///< left
   };
+  struct Held {
+    ChunkRun run;
+    TimePoint renewed, kept_until;
+  };
+  struct HeldOfBlob {
+    Digest digest;
+    std::vector<Held> runs;
+  };
+  static constexpr Duration kept_for = std::chrono::seconds(8);
+  static constexpr std::size_t held_runs_max = 64;  ///< of one blob; older ones just expire
+
+  Held& note_held(TimePoint now, const Blob& blob, ChunkRun run);
+  void renew_kept(TimePoint now);
   void tell(TimePoint now, const NodeId& to, const LeaseMessage& message);
   [[nodiscard]] bool is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const;
 
@@ -72,6 +92,8 @@ class Leases {
   LeaseTable table_;
   std::map<std::pair<SwarmTag, std::uint32_t>, Request> requests_;  ///< by chunk
   std::set<NodeId> silent_;
+  std::map<SwarmTag, HeldOfBlob> held_;
+  std::optional<TimePoint> renewal_at_;
 };
 
 }  // namespace waggle::transfer

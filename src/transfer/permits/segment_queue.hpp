@@ -2,12 +2,10 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "base/time.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <utility>
 
 namespace waggle::transfer {
 
@@ -42,15 +40,7 @@ class SegmentQueue {
     return room > static_cast<std::size_t>(std::ranges::count(states_, State::awaited, state_of));
   }
 
-  /// Several nodes have read a segment in order, in ranges, and this node has reached its end.
-  void crowd_moves_on(TimePoint now) { crowd_until_ = now + crowd_gap_max; }
-  /// True once after that: the segment that is opened next is probably the following one.
-  [[nodiscard]] bool take_crowd(TimePoint now) { return now < std::exchange(crowd_until_, {}); }
-
  private:
-  static constexpr Duration crowd_gap_max = std::chrono::seconds(2);
-
-  TimePoint crowd_until_{};
   std::map<SwarmId, State> states_;
 };
 

@@ -8,6 +8,13 @@
 #include <set>
 
 namespace waggle::transfer {
+namespace {
+
+void stop_awaiting(RelayTable& relays, ChunkIndex chunk, SessionId session) {
+  if (RelayedChunk* relayed = relays.find_arriving(chunk)) relayed->awaited.extract(session);
+}
+
+}  // namespace
 
 BlockRequests::BlockRequests(const BlobState& blob, PeerSet& peers,
                              const TransferProgress& progress, RelayTable& relays,
@@ -39,6 +46,7 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
   if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
   if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
   relays_.narrow(chunk)->asked.insert(peer.session);  // the answer counts even after a BUSY
+  relays_.find_arriving(chunk)->awaited.insert(peer.session);
   if (peer.all && !list_.has_links()) list_.request(now, peer);
   if (is_requested(chunk, block, TimePoint::min())) ++out_.stats().hedges_peer;
   Request& added = requests_.emplace_back(Request{peer.session, chunk, block, now});
@@ -77,7 +85,10 @@ bool BlockRequests::frame_received(TimePoint now, SessionId session, const Block
   if (request == requests_.end()) return false;
   const TimePoint since = request->since;
   out_.free_request_slots(session, 1);
-  if (--request->waiting == 0) requests_.erase(request);
+  if (--request->waiting == 0) {
+    stop_awaiting(relays_, frame.chunk, session);
+    requests_.erase(request);
+  }
   if (const Session* sender = out_.sessions().find(session))
     peers_.delivered(now, session, sender->peer, frame.length, since);
   return true;
@@ -117,6 +128,7 @@ void BlockRequests::forget_if(const std::function<bool(const Request&)>& matches
   std::erase_if(requests_, [&](const Request& request) {
     if (!matches(request)) return false;
     out_.free_request_slots(request.session, request.waiting);
+    stop_awaiting(relays_, request.chunk, request.session);
     return true;
   });
 }

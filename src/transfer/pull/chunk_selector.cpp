@@ -100,6 +100,9 @@ std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const Swar
   if (!peer.all || peers_.availability().complete() < 2 || peers_.are_seeders_scarce() ||
       (!peer.rate.rate() && !readers_.are_sparse()))
     return std::nullopt;
+  // While several holders deliver slices, a chunk is late because they share this node's link.
+  if (readers_.are_slicing() && assembler_.downloads().active_of(peer.session) > 0)
+    return std::nullopt;
   const Duration wait = std::max(
       hedge_wait_min(), tuning_.hedge_factor * peer.rate.expected(blob_.layout().chunk_bytes()));
   for (const PlaybackWindow& window : readers_.picker().windows()) {

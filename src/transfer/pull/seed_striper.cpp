@@ -65,7 +65,14 @@ bool SeedStriper::request_leased(TimePoint now, const SwarmPeer& seeder) {
       seeder.rate.rate().value_or(0) * to_seconds(node_.tuning().pulls.pipeline_time));
   if (blocks_.count(seeder.session) >= std::max(ahead_bytes, limits::chunk_bytes_min) / block_bytes)
     return false;
+  // Shares go in the blob's order, unless one of a client's parallel ranges has waited long.
   std::optional<ChunkRun> untaken;
+  for (const auto& [id, reader] : readers_.all()) {
+    const auto next = readers_.next_chunk(reader);
+    if (!untaken && next && !blob_.has(*next) &&
+        now - reader.verified_since >= tuning().silence_max && is_untaken(now, seeder, *next))
+      untaken = {to_value(*next), to_value(*next) + 1};
+  }
   for (auto i = readers_.next_wanted(0); i; i = readers_.next_wanted(*i + 1)) {
     const ChunkIndex chunk{*i};
     const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);

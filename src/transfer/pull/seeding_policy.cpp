@@ -31,9 +31,14 @@ std::size_t SeedingPolicy::taker_count() const {
 }
 
 bool SeedingPolicy::can_all_take_chunks() const {
-  return std::ranges::all_of(
-      candidates_.row().others().first(taker_count() - 1),
-      [this](const NodeId& node) { return node_.view().takes_whole_chunks(node); });
+  std::size_t takers = 1;
+  const std::size_t takers_max = taker_count();
+  for (const NodeId& node : candidates_.row().others()) {
+    if (!candidates_.is_in_own_group(node)) continue;
+    if (++takers > takers_max) break;
+    if (!node_.view().takes_whole_chunks(node)) return false;
+  }
+  return true;
 }
 
 bool SeedingPolicy::spares_holders(TimePoint now) {

@@ -302,8 +302,9 @@ struct RelayedChunk {
     TimePoint deadline{};
   };
   std::optional<Repair> repair;
-  bool is_gathered = false;   ///< the blocks that lack are asked of several peers
-  std::set<SessionId> asked;  ///< for repairs, ever: a late answer is as good as any
+  std::multiset<SessionId> awaited;  ///< once for each open request of BlockRequests
+  bool is_gathered = false;          ///< the blocks that lack are asked of several peers
+  std::set<SessionId> asked;         ///< for repairs, ever: a late answer is as good as any
   bool is_over = false;      ///< the group has brought later ones: nothing more of it comes unasked
   unsigned group_asked = 0;  ///< times, to send again what it lost
   TimePoint group_asked_at{};

@@ -136,14 +136,16 @@ void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
   std::ranges::move(split(now, std::move(more), stripe_bytes), std::back_inserter(stripe.branches));
 }
 
+bool RelayTopology::pulls_instead(const NodeId& node) const {
+  const PeerCandidate* candidate = candidates_.find(node);
+  return candidates_.partial().has_slice_readers() && candidate != nullptr &&
+         (candidate->slow || candidate->is_behind);
+}
+
 RelayRow::Filter RelayTopology::wanters_of(ChunkIndex chunk, bool is_from_holder) const {
   if (candidates_.is_all_whole() && !candidates_.partial().has_slice_readers()) return {};
   return [this, chunk, is_from_holder](const NodeId& node) {
-    // A slow node pulls, in the order of its readers.
-    const PeerCandidate* candidate = candidates_.find(node);
-    if (!is_from_holder && candidates_.partial().has_slice_readers() && candidate != nullptr &&
-        (candidate->slow || candidate->is_behind))
-      return false;
+    if (!is_from_holder && pulls_instead(node)) return false;
     return candidates_.partial().wants(node, chunk) &&
            (!is_from_holder || candidates_.is_in_own_group(node));
   };
@@ -182,7 +184,8 @@ void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t i
   // A node that names a finished chunk has heard of it, and pulls it.
   if (takes && relayed.source == stored_source) {
     takes = [this, told = stripe.told](const NodeId& node) {
-      return !candidates_.partial().contains(node) || told.contains(hop_name(node));
+      return !pulls_instead(node) &&
+             (!candidates_.partial().contains(node) || told.contains(hop_name(node)));
     };
   }
   if (relayed.is_own && stripe.is_unsent() && std::exchange(stripe.told_row, row) != row) {

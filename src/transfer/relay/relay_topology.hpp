@@ -68,6 +68,8 @@ class RelayTopology {
   [[nodiscard]] int leeway() const {
     return node_.is_cluster_large() ? tuning().large_cluster_leeway : 1;
   }
+  /// True for a node that cannot keep up with readers of slices. It pulls in its readers' order.
+  [[nodiscard]] bool pulls_instead(const NodeId& node) const;
   /// True for this node and for holders.
   bool needs_nothing(HopName hop);
   /// Relayed bytes queued for the hop: very many for a slow one, empty without a session.

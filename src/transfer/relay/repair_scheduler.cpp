@@ -89,6 +89,9 @@ std::vector<const SwarmPeer*> RepairScheduler::find_sources(TimePoint now, Chunk
 void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
                             bool request_all_missing) {
   std::vector<const SwarmPeer*> able = find_sources(now, chunk);
+  // A second request would wait behind the first, and then bring the same blocks.
+  std::erase_if(able,
+                [&](const SwarmPeer* peer) { return relayed.awaited.contains(peer->session); });
   if (able.empty()) return;
   const bool by_multicast = relayed.is_from_group();  // what the group lost may be lost for all
   const auto& crec = relays_.download(chunk)->crec;

@@ -1,10 +1,10 @@
 // ReaderSet: the local readers of one blob.
 #include "transfer/swarm/reader_set.hpp"
 
+#include "base/timer_table.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cmath>
 #include <utility>
 #include <vector>
@@ -48,15 +48,13 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
   has_continued_ = has_continued_ || run > 0;
   asked_end_ = std::max(asked_end_, end);
   // A range that waits for the proof needs all chunks, but the crowd may be in mid-transfer.
-  if (end == 0 && lazy && are_sparse() && read_ahead_ == ReadAhead::frugal &&
-      2 * blob_.have_bytes() > *blob_.size()) {
+  if (end == 0 && lazy && are_sparse() && read_ahead_ == ReadAhead::frugal) {
     end = *blob_.size();
     asked_.add(0, end);
     needs_proof_ = true;
   }
   if (end == 0 || eager_run >= tuning().sequential_bytes) want_all();
-  // Reading ahead in steps keeps the requests few.
-  const std::uint64_t ahead = run / ReadRuns::ahead_one_in, step = std::bit_floor(ahead / 2 + 1);
+  const std::uint64_t ahead = run / ReadRuns::ahead_one_in;
   SwarmReader& added = readers_[id];
   added = {.offset = offset,
            .waiting_since = now,
@@ -64,7 +62,8 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
            .lazy = lazy,
            .patience = patience_,
            .end = end + tuning().read_ahead_factor * eager_run,
-           .ahead_end = read_ahead_ == ReadAhead::frugal ? (end + ahead) / step * step : 0};
+           .ahead_end =
+               read_ahead_ == ReadAhead::frugal ? ReadRuns::ahead_end(end, ahead, ahead / 2) : 0};
   want_range(added);
   if (lazy) {
     const Duration jitter =
@@ -109,6 +108,7 @@ void ReaderSet::size_changed() {
 void ReaderSet::drop_past_ranges() {
   if (!blob_.size()) return;
   wanted_ = Bitfield(blob_.layout().chunk_count());
+  accepts_all_ = false;
   if (are_partial()) ++version_;
   for (const auto& [id, reader] : readers_) want_range(reader);
 }
@@ -122,9 +122,11 @@ void ReaderSet::want_range(const SwarmReader& reader) {
                            : ReadRuns::is_nearly_all(asked_.bytes(), layout.size());
   if (is_most && read_ahead_ == ReadAhead::eager) return want_all();
   std::uint64_t ahead_end = reader.ahead_end;
-  if (is_in_crowd())
-    ahead_end = std::max(ahead_end,
-                         reader.offset - reader.offset % limits::MiB + tuning().crowd_window_bytes);
+  if (is_in_crowd()) {
+    const std::uint64_t window = std::max(tuning().crowd_window_bytes, reader.offset / 2);
+    ahead_end = std::max(ahead_end, ReadRuns::ahead_end(reader.offset, window, window / 8));
+  }
+  if (std::exchange(accepts_all_, is_in_crowd()) != is_in_crowd()) ++version_;
   const std::uint64_t end = std::min(
       layout.size(),
       std::max({reader.offset + 1, reader.end, ahead_end - ahead_end % layout.chunk_bytes()}));
@@ -259,6 +261,12 @@ std::optional<std::uint32_t> ReaderSet::next_wanted(std::uint32_t from) const {
     const auto wanted = wanted_.find(true, *missing);
     missing = wanted ? blob_.have().find(false, *wanted) : std::nullopt;
   }
+  return missing ? std::optional(static_cast<std::uint32_t>(*missing)) : std::nullopt;
+}
+
+std::optional<std::uint32_t> ReaderSet::next_accepted(std::uint32_t from) const {
+  if (!accepts_all_) return next_wanted(from);
+  const auto missing = blob_.have().find(false, from);
   return missing ? std::optional(static_cast<std::uint32_t>(*missing)) : std::nullopt;
 }
 

@@ -121,10 +121,13 @@ class ReaderSet {
   }
   /// True if the chunk has been wanted for so long that its sender must have known.
   [[nodiscard]] bool is_known_to_want(ChunkIndex chunk) const {
-    return !are_sparse() || wanted_earlier_.test(to_value(chunk));
+    return !are_sparse() || accepts_all_ || wanted_earlier_.test(to_value(chunk));
   }
   /// The first chunk at or after `from` that is wanted and missing.
   [[nodiscard]] std::optional<std::uint32_t> next_wanted(std::uint32_t from) const;
+  /// The same for chunks that others may push. In a crowd these are all chunks: the leading node
+  /// reads ahead as far as this one, so it fetches each chunk before this one wants it.
+  [[nodiscard]] std::optional<std::uint32_t> next_accepted(std::uint32_t from) const;
   /// Changes whenever the readers want other chunks.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// False without readers.
@@ -155,6 +158,7 @@ class ReaderSet {
   std::uint64_t asked_end_ = 0;
   bool has_continued_ = false;  ///< a range has begun where another ended
   bool is_crowd_in_order_ = false;
+  bool accepts_all_ = false;  ///< in a crowd, until the readers pause
   bool has_ranges_ = false;
   bool wants_all_ = false;
   bool needs_proof_ = false;

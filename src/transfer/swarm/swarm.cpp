@@ -64,10 +64,6 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
   paused_at_.reset();
   next_range_by_.reset();
   if (prefetches_ && ++sparse_reads_ > tuning_.prefetch_after_reads) end = 0;
-  if (lazy && blob().is_provisional() && control_.segment.widens(now, offset, end)) {
-    lazy = false;
-    end = 0;
-  }
   const bool is_first = state_.readers.empty();
   if (lazy) origin_.requests.note_lazy_reader(state_.readers.read_ahead() != ReadAhead::eager);
   // Without leases only a random delay keeps nodes from fetching the same chunk at once.
@@ -348,7 +344,6 @@ void Swarm::handle_timeout(TimePoint now) {
   };
   if (is_due(pull_.haves.deadline())) pull_.haves.flush(now);
   if (is_due(proof_.prover.deadline())) control_.proofs.advance(now);
-  if (is_due(origin_.requests.renewal_due())) origin_.requests.renew_leases(now);
   if (is_due(paused_at_)) readers_paused(now);
   if (is_due(close_at_) && state_.readers.empty()) {
     if (idle_until() && is_finished() == blob().is_committed()) return close(now);
@@ -364,9 +359,8 @@ void Swarm::handle_timeout(TimePoint now) {
 
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
-  const auto next =
-      earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
-               earliest(origin_.requests.renewal_due(), earliest(close_at_, paused_at_)));
+  const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
+                             earliest(close_at_, paused_at_));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 

@@ -3,7 +3,6 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256_lanes.hpp"
-#include "base/read_runs.hpp"
 
 #include <algorithm>
 
@@ -25,9 +24,8 @@ constexpr auto block_bytes = static_cast<std::uint32_t>(limits::block_bytes);
 constexpr auto frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
 constexpr Variant wrong_bytes = 1;  ///< of all that are corrupt the same
 
-// As the Hub port and node::SwarmReader.
+// As the Hub port.
 constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
-constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
 
 /// What a RecallBlocks takes back together; never 0.
 std::uint64_t group_of(const SwarmTag& tag, ChunkIndex chunk) {
@@ -492,24 +490,10 @@ void SwarmNode::run(const transfer::SwarmCommitted& committed) {
 // ---- readers ----
 
 void SwarmNode::plan_range(SwarmRead& read, bool is_lazy) {
-  const BlobLayout layout = read.blob.layout();
-  const std::uint64_t size = layout.size();
-  std::set<std::uint32_t>& requested = requested_[read.swarm];
-  const auto add = [&](BlobRange range) {
-    const std::uint32_t last = to_value(layout.chunk_at(range.end - 1));
-    for (auto i = to_value(layout.chunk_at(range.begin)); i <= last; ++i) requested.insert(i);
-  };
-  if (size > footer_one_in * footer_bytes) add({size - footer_bytes, size});
-  add(read.range);
-  const bool is_slice =
-      is_lazy && !ReadRuns::is_nearly_all(requested.size() * size / layout.chunk_count(), size);
-  const bool is_spared =
-      size >= footer_one_in * footer_bytes ||
-      (2 * requested.size() < layout.chunk_count() && read.range.size() <= footer_bytes);
-  const bool has_tail =
-      is_lazy ? read.range.end == size : read.range.end + limits::held_tail_bytes > size;
-  read.needs_proof =
-      (has_tail && !(is_slice && is_spared)) || requested.size() == layout.chunk_count();
+  const std::uint64_t size = read.blob.size;
+  const auto wait = tail_guards_[read.swarm].add(read.range.begin, read.range.end, size, is_lazy);
+  read.needs_proof = wait != content::TailGuard::Wait::none ||
+                     (!is_lazy && read.range.end + limits::held_tail_bytes > size);
   read.is_sparse = is_lazy && !read.needs_proof;
 }
 

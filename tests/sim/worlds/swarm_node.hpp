@@ -2,6 +2,7 @@
 // swarm_world.cpp only.
 #pragma once
 
+#include "content/tail_guard.hpp"
 #include "sim/worlds/swarm_world.hpp"
 
 #include <boost/container/flat_map.hpp>
@@ -140,7 +141,7 @@ class SwarmNode final : public transfer::ClusterView {
   std::set<NodeIndex> dialling_;
   std::map<SwarmId, Blob> swarms_;
   std::map<SwarmId, std::vector<bool>> ready_;
-  std::map<SwarmId, std::set<std::uint32_t>> requested_;  ///< chunks that ranges have touched
+  std::map<SwarmId, content::TailGuard> tail_guards_;
   std::map<Digest, std::vector<bool>> arrived_;  ///< by offset in the blob, in relay frames
   std::set<Digest> proven_;
   std::map<BufferKey, WrongFrames> wrong_;  ///< buffers with wrong bytes

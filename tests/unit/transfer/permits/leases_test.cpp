@@ -65,6 +65,32 @@ TEST_SUITE("transfer/leases") {
     CHECK_FALSE(decodes(lease_of(LeaseKind{18}, 0, 1)));
   }
 
+  TEST_CASE("kept leases renew themselves for a while") {
+    LeaseAsker asker;
+    asker.leases.keep(asker.now, asker.blob, {4, 8});
+    while (asker.leases.poll_timeout()) {
+      const TimePoint before = asker.now;
+      asker.expire();
+      REQUIRE(asker.now - before < LeaseTable::lease_time);
+      REQUIRE(asker.now < TimePoint{} + 9s);
+    }
+    CHECK(asker.now >= TimePoint{} + 8s);
+    CHECK(asker.sent.back() == lease_of(LeaseKind::renew, 4, 8));
+  }
+
+  TEST_CASE("the end of a swarm releases its kept and its granted leases") {
+    LeaseAsker asker;
+    asker.leases.keep(asker.now, asker.blob, {4, 8});
+    REQUIRE_FALSE(asker.leases.acquire(asker.now, asker.blob, {9, 11}).has_value());
+    asker.leases.handle_message(asker.now, asker.registrar, lease_of(LeaseKind::grant, 9, 11));
+    REQUIRE(asker.leases.acquire(asker.now, asker.blob, {9, 11}).has_value());
+    asker.sent.clear();
+    asker.leases.release_all(asker.now, asker.blob);
+    asker.expire();
+    CHECK(asker.sent ==
+          std::vector{lease_of(LeaseKind::release, 4, 8), lease_of(LeaseKind::release, 9, 11)});
+  }
+
   TEST_CASE("a chunk is leased to one node until it is released or its lease expires") {
     const NodeId ann = identity_of(1).node_id(), bob = identity_of(2).node_id();
     LeaseTable table;
