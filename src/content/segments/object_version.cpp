@@ -209,8 +209,18 @@ ReadPattern::Plan ReadPattern::add(const ByteRange& request, std::uint64_t objec
   const std::shared_ptr<const void> running = is_sole ? std::make_shared<char>() : running_.lock();
   running_ = running;
   const std::uint64_t run = runs_.add(request.first, request.last + 1);
-  return {run > 0 || request.size() >= small_bytes || object_size <= segment_bytes,
-          is_sole ? run / ReadRuns::ahead_one_in : 0, running};
+  const std::uint64_t allowed = run / ReadRuns::ahead_one_in;
+  Plan plan{.is_bulk = run > 0 || request.size() >= small_bytes || object_size <= segment_bytes,
+            .ahead_bytes = is_sole ? allowed : 0,
+            .running = running};
+  const std::uint64_t border = (request.last / segment_bytes + 1) * segment_bytes;
+  const std::uint64_t left = allowed - std::min(plan.ahead_bytes, border - 1 - request.last);
+  // A client of longer ranges may ask for that segment whole, which takes only one request.
+  if (request.size() > segment_bytes / 2 || border >= object_size || left < small_bytes)
+    return plan;
+  const std::uint64_t bytes = is_sole ? std::min(left, segment_bytes) : small_bytes;
+  plan.next_segment = {border, std::min(border + bytes, object_size) - 1};
+  return plan;
 }
 
 bool ReadPattern::add_part(const ByteRange& part) {

@@ -108,6 +108,9 @@ class ReadPattern {
   struct Plan {
     bool is_bulk = false;  ///< all of its parts are worth their chunks
     std::uint64_t ahead_bytes = 0;
+    /// The first bytes of the following segment, which are fetched early. Joining its swarm takes
+    /// several round trips, in which the link would be idle.
+    std::optional<ByteRange> next_segment;
     std::shared_ptr<const void> running;  ///< the request counts as running while this lives
   };
 

@@ -180,6 +180,7 @@ void SegmentBody::open_reader(Slot& slot) {
   const std::uint64_t reach = parked_reach.value_or(version.chunks_around({last, last}).last);
   slot.streams_on = reach >= slot.begin() + segment_bytes;
   slot.reader = fetches_->read(*slot.fetch, object_, std::move(owner), range, reach);
+  if (plan_.next_segment) fetches_->begin_early(object_, *plan_.next_segment);
 }
 
 boost::asio::awaitable<std::optional<Result<BodyPart>>> SegmentBody::read_piece(

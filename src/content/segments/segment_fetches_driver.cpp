@@ -143,6 +143,23 @@ std::unique_ptr<PieceReader> SegmentFetches::read(SegmentFetch& fetch, const Sou
   return reader;
 }
 
+void SegmentFetches::keep_open(SegmentFetch& fetch, const ByteRange& range) {
+  const SourcedVersion& object = fetch.object;
+  const ByteRange segment = object.known->version.segment(fetch.index);
+  fetch.opener =
+      read(fetch, object,
+           {.protocol = object.source->label.protocol, .is_sparse = range.size() < segment.size()},
+           {range.first - segment.first, range.last - segment.first}, 0);
+}
+
+void SegmentFetches::begin_early(const SourcedVersion& object, const ByteRange& range) {
+  const std::uint64_t index = range.first / segment_bytes;
+  if (!has_room() || running(object, index) || held(object, index)) return;
+  // At a quota, the request would take the turn of one that a client waits for.
+  if (deps_.control.advise(object.source->server, limits::blob_bytes_max).wants_one_request) return;
+  if (const auto begun = fetch(object, index)) keep_open(*begun, range);
+}
+
 // At once, so that this node has the claim before it tells others the version.
 void SegmentFetches::adopt(const SourcedVersion& object, ByteRange range,
                            std::unique_ptr<UpstreamRequest> response) {
@@ -154,12 +171,8 @@ void SegmentFetches::adopt(const SourcedVersion& object, ByteRange range,
   const auto begun = fetch(object, index);
   if (!begun) return;
   parked_->park(object, {std::move(response), range});
-  const ByteRange chunks{range.first - segment.first, range.last - segment.first};
-  begun->opener =
-      read(*begun, object,
-           {.protocol = object.source->label.protocol, .is_sparse = range.size() < segment.size()},
-           chunks, 0);
-  begun->blob->feed(chunks);
+  keep_open(*begun, range);
+  begun->blob->feed({range.first - segment.first, range.last - segment.first});
 }
 
 bool SegmentFetches::has_room() const {

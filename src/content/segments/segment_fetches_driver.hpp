@@ -87,6 +87,8 @@ class SegmentFetches {
   [[nodiscard]] std::unique_ptr<PieceReader> read(SegmentFetch& fetch, const SourcedVersion& object,
                                                   BlobOwner owner, const ByteRange& range,
                                                   std::uint64_t reach);
+  /// Fetches a range that a client is about to ask for, unless its segment is held or under way.
+  void begin_early(const SourcedVersion& object, const ByteRange& range);
   /// Hands a response that has begun to the swarm of its first segment.
   void adopt(const SourcedVersion& object, ByteRange range,
              std::unique_ptr<UpstreamRequest> response);
@@ -102,6 +104,8 @@ class SegmentFetches {
   [[nodiscard]] ReadAheadQuota& read_ahead() { return read_ahead_; }
 
  private:
+  /// Gives the fetch a reader of this range of the object, until a client's reader comes.
+  void keep_open(SegmentFetch& fetch, const ByteRange& range);
   /// Names the blob if this node has stored one, and forgets the fetch.
   void conclude(const std::shared_ptr<SegmentFetch>& fetch, const Result<Digest>& digest);
   /// Ends the fetches that have no reader and make no progress, for as long as there are any.

@@ -25,7 +25,7 @@ from harness.process import Scratch, wait_for
 from harness.s3_client import byte_range
 
 from .release_builds import (builds, close, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
-                             release_commit, wait_complete, write)
+                             release_commit, switch, wait_complete, write)
 from .release_tour import Tour
 
 
@@ -324,6 +324,28 @@ def _(context):
     cold = store.put("cold", os.urandom(20 * MIB))
     at_once(lambda node: expect(s3(node).read(BACKED, "cold") == cold, f"{node.name}: wrong cold object"), old + new)
     expect_no_blame(old + new)
+
+
+@case("segments that the release cached serve ranges and whole reads after an upgrade, also on another node")
+def _(context):
+    if is_first_release():
+        raise Skip("this release serves no objects")
+    (released, current), store = builds(), Store(context.scratch)
+    content = store.put("key", os.urandom(20 * MIB))
+    cluster = context.idle_cluster(MockRegistry(context.scratch), 2, {"objects": {"buckets": {BACKED: store.bucket_config()}}})
+    for node in cluster.nodes:
+        released.start(context.scratch, node)
+    cluster.wait_joined()
+    expect(s3(cluster.nodes[0]).read(BACKED, "key") == content, "wrong object under the release")
+    wait_cached(cluster.nodes[0], len(content))
+    switch(context.scratch, cluster, current, current)
+    wait_same_index(cluster.nodes)
+    before = store.relay.sent_bytes()
+    for node in cluster.nodes:
+        expect(s3(node).read(BACKED, "key", byte_range(7 * MIB, 3 * MIB)) == content[7 * MIB:10 * MIB], f"{node.name}: wrong range")
+        expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object")
+    sent = store.relay.sent_bytes() - before
+    expect(sent < MIB, f"the store sent {sent} bytes after the upgrade")
 
 
 @case("new nodes share backed and local buckets beside old nodes, which stay undisturbed")

@@ -77,6 +77,19 @@ TEST_SUITE("content/object_version") {
     CHECK(ReadPattern().add({5, 9}, segment_bytes).is_bulk);
   }
 
+  TEST_CASE("a run begins the following segment once a sixth of its length reaches 1 MiB into it") {
+    using limits::MiB;
+    ReadPattern pattern;
+    const auto read = [&](std::uint64_t mib) {
+      return pattern.add({mib * MiB, (mib + 1) * MiB - 1}, 9 * MiB).next_segment;
+    };
+    for (std::uint64_t mib = 0; mib < 7; ++mib) CHECK_FALSE(read(mib).has_value());
+    const ByteRange early = read(7).value();
+    CHECK(early.first == 8 * MiB);
+    CHECK(early.last == 9 * MiB - 1);
+    CHECK_FALSE(read(8).has_value());
+  }
+
   TEST_CASE("a run of ranges is read ahead, unless the client sends them in parallel") {
     ReadPattern pattern;
     CHECK(pattern.add({600, 1199}, limits::GiB).ahead_bytes == 0);
