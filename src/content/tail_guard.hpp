@@ -20,6 +20,10 @@ class TailGuard {
     at_range_end,  ///< the range leaves no chunk unread
   };
 
+  /// A client reads without a range, or to the end. It may stop there and take the rest in ranges,
+  /// as aria2 does, so the last of those is no slice.
+  void add_open() { has_open_read_ = true; }
+
   /// Records a closed range [begin, end) of a file of `size` bytes.
   /// @param is_sparse  false if the whole file is fetched in any case
   Wait add(std::uint64_t begin, std::uint64_t end, std::uint64_t size, bool is_sparse) {
@@ -31,7 +35,7 @@ class TailGuard {
     const bool is_slice =
         is_sparse && !ReadRuns::is_nearly_all(touched_.count() * size / touched_.size(), size);
     const bool is_footer = 2 * touched_.count() < touched_.size() && end - begin <= footer_bytes;
-    const bool is_spared = is_slice && (size >= large_file_bytes || is_footer);
+    const bool is_spared = is_slice && ((size >= large_file_bytes && !has_open_read_) || is_footer);
     if (end == size && !is_spared) return Wait::at_file_end;
     return touched_.all() ? Wait::at_range_end : Wait::none;
   }
@@ -47,6 +51,7 @@ class TailGuard {
   }
 
   Bitfield touched_;  ///< by chunk
+  bool has_open_read_ = false;
 };
 
 }  // namespace waggle::content

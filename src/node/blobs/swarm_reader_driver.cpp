@@ -30,6 +30,8 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       is_ahead_(blob.policy.is_ahead),
       is_segment_(blob.origin && blob.origin->is_part()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
+  if (!blob.policy.is_prefetch && (!range || range->kind == mirror::RangeSpec::Kind::open))
+    deps_.swarms.tail_guard(swarm).add_open();
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     if (blob.policy.prefetches) exchange.prefetch_when_idle(swarm_);

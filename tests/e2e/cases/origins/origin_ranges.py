@@ -106,6 +106,21 @@ def _(context):
     expect(read_or_none(file, second, range(4 * MIB, file.size)) is None, "the last range succeeded")
 
 
+@case("a corrupt Hub file does not complete if a client begins without a range and takes the rest in ranges, as aria2 does")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 24 * MIB)
+    hub.corrupt(file.lfs, MIB, times=100)
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    hub.hold_beyond(8 * MIB)
+    in_background(read_or_none, file, node)
+    wait_for(lambda: node.have_bytes("sha256:" + file.lfs.sha256) >= 4 * MIB, 10, "the node has the start of the file")
+    last = in_background(read_or_none, file, node, range(20 * MIB, file.size))
+    concurrent.futures.wait([last], timeout=1)
+    hub.release()
+    expect(last.result() is None, "the last range succeeded")
+
+
 @case("a range that is read again and again does not wait for the rest of its Hub file")
 def _(context):
     hub = MockHub(context.scratch)
