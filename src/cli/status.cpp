@@ -117,6 +117,12 @@ void print_status(const nlohmann::ordered_json& status) {
     rows.push_back({"saved", savings_text(status)});
     rows.push_back({"uploaded", bytes("uploaded") + " to peers"});
   }
+  const std::string zone = status.value("zone", "");
+  const auto crossed = status.value("cross_zone_bytes", std::uint64_t{0});
+  if (status.contains("cross_zone_bytes") && (!zone.empty() || crossed > 0)) {
+    rows.push_back({"zone", fmt::format("{}, {} from other zones", zone.empty() ? "not set" : zone,
+                                        format_bytes(crossed))});
+  }
   for (const auto& key : status.value("keys", nlohmann::ordered_json::array())) {
     rows.push_back({"key", key_line(key)});
   }

@@ -56,6 +56,7 @@ class KeyBinder {
     add("transfer.max_memory", size(transfer.max_memory));
     add("transfer.connections_per_peer", count(transfer.connections_per_peer));
     add("transfer.dscp", count(transfer.dscp));
+    add("transfer.cross_zone", choice(transfer.cross_zone, {"once", "origin"}));
     add("transfer.relay", flag(transfer.relay));
     add("transfer.mesh_members", count(transfer.mesh_members));
     add("transfer.multicast", text(transfer.multicast));
@@ -151,6 +152,7 @@ class KeyBinder {
     add("kubernetes.namespace", text(config.kubernetes.namespace_name));
     add("kubernetes.pod", text(config.kubernetes.pod));
     add("kubernetes.node", text(config.kubernetes.node));
+    add("kubernetes.zone_label", text(config.kubernetes.zone_label));
 
     add("log.level", choice(config.log.level, {log_level_names.begin(), log_level_names.end()}));
     add("log.modules", text_map(config.log.modules));

@@ -90,6 +90,7 @@ struct Config {
     std::uint64_t connections_per_peer = 8;
     std::uint64_t dscp = 0;
     std::string early_bytes = "members";
+    std::string cross_zone = "once";
     bool relay = true;
     std::uint64_t mesh_members = 64;
     std::string multicast;  ///< group:port; empty: not used
@@ -160,6 +161,7 @@ struct Config {
     std::string namespace_name;
     std::string pod;
     std::string node;
+    std::string zone_label;  ///< empty: the Node is not read
   } kubernetes;
   struct Log {
     std::string level = "info";

@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "daemon/daemon_driver.hpp"
+#include "node/join/node_zone_driver.hpp"
 #include "node/settings/loader_driver.hpp"
 #include "node/system/log_driver.hpp"
 
@@ -73,8 +74,13 @@ int run_daemon(const std::string& path, bool check) {
   raise_descriptor_limit();
   keep_buffers_mapped();
   static const auto context = std::make_shared<boost::asio::io_context>(1);
-  const int code =
-      Daemon(std::move(config), [path] { return load_configuration(path); }, context).run();
+  // A reload gets the same zone, so that it sees no change.
+  const auto with_zone = [zone = look_up_node_zone(*context, config.config)](ConfigResult loaded) {
+    if (loaded.config.node.zone.empty()) loaded.config.node.zone = zone;
+    return loaded;
+  };
+  const auto reload = [path, with_zone] { return with_zone(load_configuration(path)); };
+  const int code = Daemon(with_zone(std::move(config)), reload, context).run();
   exit_without_unwinding(code);
 }
 

@@ -3,6 +3,7 @@ k8s_sources = files(
   'api_driver.cpp',
   'endpoint_slice.cpp',
   'error.cpp',
+  'node_zone.cpp',
   'pod_events.cpp',
   'pod_identity.cpp',
 )

@@ -137,7 +137,8 @@ void ContentPath::open_shared_objects(const TransferLimits& limits) {
   const PackStore::Deps packs{
       core_, *local_, *writers_, *content_, writer_, payload_->committers(), name_pack};
   records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits,
-                                              config_.config.node.data_dir);
+                                              config_.config.node.data_dir,
+                                              config_.config.transfer.cross_zone == "origin");
   const mirror::SegmentFetches::Deps deps{*content_, *writers_, writers_->for_datasets(),
                                           *records_, *lookups_, fetches_->segments(),
                                           *segments_};

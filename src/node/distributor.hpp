@@ -195,6 +195,14 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   /// Content that went to a peer in a message of a session, and not through the exchange.
   void count_upload(std::uint64_t bytes) { message_upload_bytes_ += bytes; }
   [[nodiscard]] std::uint64_t message_upload_bytes() const { return message_upload_bytes_; }
+  /// The same for content that came from a peer.
+  void count_download(const NodeId& from, std::uint64_t bytes) {
+    if (zone(from) != zone(self())) message_cross_zone_bytes_ += bytes;
+  }
+  /// All payload that came from other zones.
+  [[nodiscard]] std::uint64_t cross_zone_bytes() const {
+    return exchange_.stats().cross_zone_bytes + message_cross_zone_bytes_;
+  }
   [[nodiscard]] std::size_t session_count() const { return nodes_.size(); }
   void check_invariants() const;
 
@@ -252,6 +260,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   OfferTest may_offer_;
   HolderHints hints_;
   std::uint64_t message_upload_bytes_ = 0;
+  std::uint64_t message_cross_zone_bytes_ = 0;
   PauseSwitch pause_;
 };
 

@@ -164,6 +164,7 @@ Json to_json(const StatusInfo& status) {
       {"data_dir", status.data_dir},
       {"listeners", status.listeners},
       {"bytes", bytes},
+      {"cross_zone_bytes", status.cross_zone_bytes},
       {"hides_names", status.hides_names},
       {"paused", status.paused},
       {"pause_seconds_left", value_or_null(status.pause_seconds_left)}};

@@ -103,6 +103,7 @@ struct StatusInfo {
   bool paused = false;
   std::optional<double> pause_seconds_left{};
   bool hides_names = false;  ///< see Redaction
+  std::uint64_t cross_zone_bytes = 0;
 };
 
 struct BackedBucketInfo {

@@ -185,6 +185,9 @@ struct Metrics::Impl {
   /// The series of `bytes`. Some count thousands of times a second, and a lookup by labels is slow.
   std::array<std::array<Counter*, source_names.size()>, protocol_names.size()> bytes_of{};
   Counter& upload = counters("upload_bytes_total", "Content bytes sent to peers").Add({});
+  Counter& cross_zone =
+      counters("cross_zone_bytes_total", "Content bytes received from peers in other zones")
+          .Add({});
   Counter& relayed =
       counters("relayed_bytes_total", "Bytes from peers that arrived through a relay chain")
           .Add({});
@@ -302,6 +305,7 @@ void Metrics::set_levels(const CoreLevels& levels) {
   follow(m.gossip_dropped.Add({{"reason", "other"}}), levels.dropped_other);
   m.swarms.Set(static_cast<double>(levels.swarms));
   follow(m.upload, levels.upload_bytes);
+  follow(m.cross_zone, levels.cross_zone_bytes);
   follow(m.relayed, levels.relayed_bytes);
   follow(m.relay_repairs, levels.relay_repairs);
   follow(m.relay_failures, levels.relay_failures);

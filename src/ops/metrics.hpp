@@ -32,6 +32,7 @@ struct CoreLevels {
   std::uint64_t relayed_bytes = 0, relay_repairs = 0, relay_failures = 0;
   std::uint64_t upload_bytes = 0, claims_granted = 0, claims_waited = 0, claims_takeover = 0,
                 claims_bypass = 0;
+  std::uint64_t cross_zone_bytes = 0;
   std::uint64_t hedges_peer = 0, hedges_upstream = 0;
   std::uint64_t verify_failures_peer = 0, peer_bans = 0;
   std::uint64_t cache_bytes = 0, other_store_bytes = 0, evictions_quota = 0;

@@ -14,8 +14,10 @@ std::optional<ByteRange> ObjectRecords::tail_for(const ByteRange& range, std::ui
 }
 
 boost::asio::awaitable<ObjectRecords::Recalled> ObjectRecords::recall_bytes(SourcedVersion object,
-                                                                            ByteRange range) {
+                                                                            ByteRange range,
+                                                                            bool can_use_server) {
   content::RecordQuery query{object.source->name(), object.source->subject, object.source->supply};
+  query.can_use_server = can_use_server;
   query.accepts = [known = object.known, range](const content::CachedRecord& record) {
     const auto version = version_in(record);
     return version && version->size == known->version.size &&

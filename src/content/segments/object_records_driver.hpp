@@ -38,7 +38,9 @@ class ObjectRecords {
 
   boost::asio::awaitable<Recalled> find(content::RecordQuery query);
   /// A record of this version that has these bytes.
-  boost::asio::awaitable<Recalled> recall_bytes(SourcedVersion object, ByteRange range);
+  /// @param can_use_server  as in RecordQuery
+  boost::asio::awaitable<Recalled> recall_bytes(SourcedVersion object, ByteRange range,
+                                                bool can_use_server = true);
   /// Reads the stream to its end. `stream` must outlive the coroutine.
   static boost::asio::awaitable<Result<Excerpt>> download(RangeStream* stream);
   /// The excerpt is kept only if it is a tail.

@@ -64,6 +64,8 @@ struct RecordQuery {
   std::optional<Duration> age_max{};
   /// Empty: any record will do.
   std::function<bool(const CachedRecord&)> accepts{};
+  /// The caller turns to the server next, so `transfer.cross_zone: origin` applies.
+  bool can_use_server = false;
 };
 
 struct RecordSearch {
@@ -75,6 +77,7 @@ struct RecordSearch {
   /// node's record.
   std::shared_ptr<void> claim{};
   bool is_first = false;  ///< no node had tried before, and all members will wait for the claim
+  bool has_skipped_zones = false;  ///< holders in other zones remain, in case the server fails
 };
 
 }  // namespace waggle::content

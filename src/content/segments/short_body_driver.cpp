@@ -42,6 +42,11 @@ boost::asio::awaitable<void> ShortBody::find_bytes() {
   stream_->forbid_retries();
   const auto fetched = co_await ObjectRecords::download(stream_.get());
   stream_.reset();
+  if (!fetched && recalled.search.has_skipped_zones && !is_canceled_) {
+    recalled = {};  // a search would wait for the claim of an earlier one
+    recalled = co_await deps_.records.recall_bytes(object_, range_, false);
+    object_.excerpt = recalled.tail;
+  }
   if (!fetched) co_return;
   object_.excerpt = *fetched;
   deps_.records.keep(*object_.source, *object_.known, *fetched, recalled.search.claim != nullptr);

@@ -153,13 +153,13 @@ VersionTable::Step VersionTable::choose_source(TimePoint now, const FlightId& id
 
 VersionTable::Step VersionTable::fall_back(TimePoint now, Flight& flight) {
   const content::CachePolicy& policy = flight.query.policy;
-  const bool allows_stale = policy.stale_if_error > Duration::zero();
+  const bool may_search = policy.stale_if_error > Duration::zero() || flight.has_skipped_zones;
   if (serve_stale(now, flight)) return Step::land;
-  if (!flight.is_refuted && (allows_stale || flight.last.evidence)) {
+  if (!flight.is_refuted && (may_search || flight.last.evidence)) {
     if (now < flight.wait_until &&
         freshness_.should_wait(now, policy.subject, Freshness::outage_wait_max))
       return Step::wait;
-    if (flight.phase == Phase::failed && allows_stale && flight.query.has_record)
+    if (flight.phase == Phase::failed && may_search && flight.query.has_record)
       return Step::find_record;
   }
   flight.phase = Phase::answered;
@@ -183,6 +183,9 @@ content::RecordQuery VersionTable::record_query(TimePoint now, const FlightId& i
   const content::CachePolicy& policy = flight.query.policy;
   content::RecordQuery query{id.name, policy.subject};
   query.confirmed_after = TimePoint::min();
+  const auto hang = hangs_.find(flight.query.server);
+  query.can_use_server = flight.phase != Phase::failed &&
+                         (hang == hangs_.end() || now - hang->second.seen > hang_valid_for);
   if (flight.phase == Phase::failed) {
     query.reach = content::RecordQuery::Reach::members;
     query.age_max = Duration::zero();
@@ -214,6 +217,7 @@ VersionTable::Effects VersionTable::handle_record(TimePoint now, const FlightId&
   WAGGLE_ASSERT(flight.phase == Phase::begun || flight.phase == Phase::failed);
   flight.phase = flight.phase == Phase::begun ? Phase::recalled : Phase::searched;
   flight.is_first = search.is_first;
+  flight.has_skipped_zones = search.has_skipped_zones;
   if (!version) return {};
   Answer& last = flight.last;
   flight.recorded = known_version(*version, last.resolution.known);

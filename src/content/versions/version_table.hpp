@@ -124,9 +124,10 @@ class VersionTable {
     std::uint64_t sharing_key = 0;
     TimePoint wait_until{};
     TimePoint answered{};
-    bool is_first = false;     ///< other nodes wait for its record
-    bool is_refuted = false;   ///< `last` must not be served
-    bool is_detached = false;  ///< no reader joins it, and its result is not kept
+    bool has_skipped_zones = false;  ///< as in RecordSearch
+    bool is_first = false;           ///< other nodes wait for its record
+    bool is_refuted = false;         ///< `last` must not be served
+    bool is_detached = false;        ///< no reader joins it, and its result is not kept
     bool needs_follow_up = false;
   };
   /// A server that has let a request wait in vain.

@@ -130,6 +130,7 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.dropped_other = gossip.dropped_other;
   levels.swarms = exchange.swarms;
   levels.upload_bytes = exchange.upload_bytes + distributor.message_upload_bytes();
+  levels.cross_zone_bytes = distributor.cross_zone_bytes();
   levels.relayed_bytes = exchange.relayed_bytes;
   levels.relay_repairs = exchange.relay_repairs;
   levels.relay_failures = exchange.relay_failures;
@@ -165,6 +166,7 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
   for (const auto& member : gossip.members()) {
     if (gossip::is_live(member.state)) ++status.protocol_versions[version_text(member)];
   }
+  status.cross_zone_bytes = distributor.cross_zone_bytes();
   status.index_digests = stats.index_digests;
   status.index_facts = stats.index_facts;
   status.index_root = gossip.index_root();

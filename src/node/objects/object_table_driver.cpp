@@ -228,6 +228,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
 
   void route_transfer(const NodeId& from, objects::Message message) {
     using Kind = objects::Message::Kind;
+    loop_.distributor().count_download(from, message.bytes.size());
     if (message.kind == Kind::data) return calls_.handle_reply(from, std::move(message));
     if (message.kind == Kind::read_block || message.kind == Kind::read_midstates)
       return restorer_.serve(from, message);

@@ -41,7 +41,7 @@ std::uint64_t modified_ms(const std::string& path) {
 struct ClusterRecords::Attempt {
   std::weak_ptr<Attempts> all;
   DirectoryKey key = 0;
-  bool waits_for_peer = false;
+  AwaitedPeer awaited = AwaitedPeer::none;
   std::vector<std::function<void(Result<void>)>> waiting;
 
   Attempt(std::weak_ptr<Attempts> attempts, DirectoryKey own_key)
@@ -59,10 +59,12 @@ struct ClusterRecords::Attempt {
 
 ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
                                const PackStore::Deps& deps, ClusterLookups& lookups,
-                               const TransferLimits& limits, const std::string& data_dir)
+                               const TransferLimits& limits, const std::string& data_dir,
+                               bool zones_use_origin)
     : executor_(executor),
       core_(deps.core),
       lookups_(lookups),
+      zones_use_origin_(zones_use_origin),
       upload_limit_(limits.upload),
       writes_(std::make_unique<WriteSyncDriver>(deps.writer, deps.committers, deps.core,
                                                 data_dir + "/writes")),
@@ -117,11 +119,11 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::find(content::Reco
   using Reach = content::RecordQuery::Reach;
   const DirectoryKey key = directory_key(query.name);
   if (core_.is_paused()) query.reach = Reach::node;
-  RecordLookup lookup(query, writes_->freshness(), directory_.node());
+  RecordLookup lookup(query, writes_->freshness(), directory_.node(), zones_use_origin_);
   auto held = co_await read_local(key);
   lookup.offer_local(held);
   if (!lookup.is_satisfied() && query.reach == Reach::directory && attempts_->contains(key)) {
-    co_await await_attempt(key, false);
+    co_await await_attempt(key, std::nullopt);
     held = co_await read_local(key);
     lookup.offer_local(held);
   }
@@ -129,13 +131,15 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::find(content::Reco
   if (!lookup.is_satisfied() && query.reach == Reach::directory)
     (*attempts_)[key] = attempt = std::make_shared<Attempt>(attempts_, key);
   while (auto request = lookup.next(steady_now())) {
-    if (attempt) attempt->waits_for_peer = request->to.has_value();
+    if (attempt) attempt->awaited = lookup.awaited_peer();
     auto reply = co_await directory_.call(request->to, std::move(request->message));
+    if (reply && request->to && lookup.awaited_peer() == AwaitedPeer::in_other_zone)
+      core_.distributor().count_download(*request->to, content_bytes_of(reply->body));
     if (reply && reply->age && is_written_since(key, steady_now() - *reply->age))
       reply->age.reset();
     lookup.handle_reply(steady_now(), reply ? std::optional(*std::move(reply)) : std::nullopt);
   }
-  if (attempt) attempt->waits_for_peer = false;
+  if (attempt) attempt->awaited = AwaitedPeer::none;
   content::RecordSearch search = lookup.result(steady_now());
   if (Bytes copy = lookup.take_copy(); !copy.empty()) {
     packs_.put(*search.record, {writes_->to_disk(search.record->confirmed), std::move(copy)},
@@ -159,13 +163,16 @@ boost::asio::awaitable<std::optional<HeldRecord>> ClusterRecords::read_local(Dir
   co_return held;
 }
 
-boost::asio::awaitable<void> ClusterRecords::await_attempt(DirectoryKey key, bool is_for_peer) {
+boost::asio::awaitable<void> ClusterRecords::await_attempt(DirectoryKey key,
+                                                           std::optional<NodeId> reader) {
   mirror::CallbackGate<void> gate(executor_);
   {
     const auto found = attempts_->find(key);
     const auto attempt = found == attempts_->end() ? nullptr : found->second.lock();
     // Two nodes must never wait for each other.
-    if (!attempt || (is_for_peer && attempt->waits_for_peer)) co_return;
+    if (!attempt ||
+        (reader && !may_delay_read(attempt->awaited, directory_.node().is_in_own_zone(*reader))))
+      co_return;
     attempt->waiting.push_back(gate.callback());
   }
   static_cast<void>(co_await gate.wait(std::chrono::steady_clock::now() + attempt_wait_max));
@@ -183,7 +190,7 @@ boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, DirectoryM
   } else if (const content::NamedBlob* segment = held_segment(key)) {
     reply.body = LookupMessage{LookupMessage::Kind::answer, key, {*segment}}.encode();
   } else {
-    if (attempts_->contains(key)) co_await await_attempt(key, true);
+    if (attempts_->contains(key)) co_await await_attempt(key, from);
     held = co_await read_local(key);
     if (held) content_bytes = content_bytes_of(held->body);
   }

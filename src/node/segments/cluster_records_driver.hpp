@@ -27,8 +27,8 @@ class ClusterRecords final : public content::RecordCache {
 
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
-                 ClusterLookups& lookups, const TransferLimits& limits,
-                 const std::string& data_dir);
+                 ClusterLookups& lookups, const TransferLimits& limits, const std::string& data_dir,
+                 bool zones_use_origin);
   ~ClusterRecords() override;
   ClusterRecords(const ClusterRecords&) = delete;
   ClusterRecords& operator=(const ClusterRecords&) = delete;
@@ -66,8 +66,8 @@ class ClusterRecords final : public content::RecordCache {
 
   boost::asio::awaitable<std::optional<HeldRecord>> read_local(DirectoryKey key);
   /// Returns when this node's attempt at the key is over, or after a short while.
-  /// @param is_for_peer  also returns if the attempt itself waits for a peer
-  boost::asio::awaitable<void> await_attempt(DirectoryKey key, bool is_for_peer);
+  /// @param reader  the peer that asks, if any; see may_delay_read()
+  boost::asio::awaitable<void> await_attempt(DirectoryKey key, std::optional<NodeId> reader);
   /// Answers a `read` or a `read_blob`.
   boost::asio::awaitable<void> answer_read(NodeId from, DirectoryMessage request);
   /// Waits until transfer.max_upload allows so many more bytes. False if that is after `deadline`.
@@ -81,6 +81,7 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   ClusterLookups& lookups_;
+  bool zones_use_origin_;
   std::shared_ptr<SharedRateLimit> upload_limit_;
   std::unique_ptr<WriteSyncDriver> writes_;
   const KeptNames written_;  ///< see is_written_since()

@@ -25,10 +25,15 @@ DirectoryNode::DirectoryNode(const gossip::Gossip& gossip, const NodeId& self, H
     : gossip_(gossip),
       self_(self),
       holdings_(std::move(holdings)),
-      table_([&gossip](const NodeId& node) {
-        const gossip::Member* member = gossip.find(node);
-        return member != nullptr && gossip::is_live(member->state);
-      }),
+      table_(
+          [&gossip](const NodeId& node) {
+            const gossip::Member* member = gossip.find(node);
+            return member != nullptr && gossip::is_live(member->state);
+          },
+          [&gossip](const NodeId& node) -> std::uint64_t {
+            const gossip::Member* member = gossip.find(node);
+            return member == nullptr ? 0 : std::hash<std::string>()(member->zone);
+          }),
       republished_at_(now),
       last_id_(first_id) {}
 

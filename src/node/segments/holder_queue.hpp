@@ -15,6 +15,16 @@
 
 namespace waggle::node {
 
+/// Whose reply a node's own search for a record is waiting for.
+enum class AwaitedPeer : std::uint8_t { none, in_zone, in_other_zone };
+
+/// True if a peer's read may wait for that search. The node that brings a record into a zone keeps
+/// its neighbours waiting. It waits only at a node that awaits no peer, so there is no cycle.
+[[nodiscard]] constexpr bool may_delay_read(AwaitedPeer awaited, bool is_reader_in_zone) {
+  return awaited == AwaitedPeer::none ||
+         (awaited == AwaitedPeer::in_other_zone && is_reader_in_zone);
+}
+
 /// A home names holders oldest first. A later one may still wait for an earlier one, and then
 /// replies at once that it has nothing. It also takes over if the earlier one fails. So a holder
 /// that is asked ahead of its place keeps that place.
@@ -29,6 +39,8 @@ class HolderQueue {
               const std::function<bool(const NodeId&)>& is_in_zone) {
     if (in_order_.size() < 2) return;
     const std::uint64_t salt = mix_seed(reader.prefix() ^ key);
+    // Otherwise the whole zone ranks above the oldest.
+    if (is_in_zone(in_order_.front())) std::ranges::stable_partition(in_order_, is_in_zone);
     ahead_ = in_order_;
     std::ranges::sort(ahead_, {}, [&](const NodeId& holder) {
       return std::pair(!is_in_zone(holder), mix_seed(holder.prefix() ^ salt));

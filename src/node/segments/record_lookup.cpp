@@ -30,11 +30,12 @@ DirectoryMessage reply_with_record(TimePoint now, const content::Freshness& fres
 }
 
 RecordLookup::RecordLookup(const content::RecordQuery& query, content::Freshness& freshness,
-                           DirectoryNode& directory)
+                           DirectoryNode& directory, bool zones_use_origin)
     : query_(query),
       freshness_(freshness),
       directory_(directory),
-      key_(directory_key(query.name)) {}
+      key_(directory_key(query.name)),
+      stays_in_zone_(zones_use_origin && query.can_use_server) {}
 
 std::shared_ptr<content::CachedRecord> RecordLookup::accepted(ByteView body) const {
   auto record = decode_record(body);
@@ -83,6 +84,12 @@ std::optional<RecordLookup::Request> RecordLookup::next(TimePoint now) {
   return Request{asked_node_, {Kind::read, 0, {key_, query_.subject.item, query_.subject.bucket}}};
 }
 
+AwaitedPeer RecordLookup::awaited_peer() const {
+  if (!asked_node_) return AwaitedPeer::none;
+  return directory_.is_in_own_zone(*asked_node_) ? AwaitedPeer::in_zone
+                                                 : AwaitedPeer::in_other_zone;
+}
+
 void RecordLookup::handle_reply(TimePoint now, std::optional<DirectoryMessage> reply) {
   if (!reply) {
     may_ask_home_ = false;
@@ -94,11 +101,12 @@ void RecordLookup::handle_reply(TimePoint now, std::optional<DirectoryMessage> r
 }
 
 void RecordLookup::handle_home(TimePoint now, const DirectoryMessage& reply) {
-  holders_ = HolderQueue(reply.nodes);
-  if (home_requests_ == 1) {
-    holders_.spread(directory_.self(), key_,
-                    [this](const NodeId& node) { return directory_.is_in_own_zone(node); });
-  }
+  const auto is_in_zone = [this](const NodeId& node) { return directory_.is_in_own_zone(node); };
+  std::vector<NodeId> nodes = reply.nodes;
+  if (stays_in_zone_ && std::erase_if(nodes, std::not_fn(is_in_zone)) > 0)
+    has_skipped_zones_ = true;
+  holders_ = HolderQueue(nodes);
+  if (home_requests_ == 1) holders_.spread(directory_.self(), key_, is_in_zone);
   is_first_ = holders_.empty() && home_requests_ == 1;
   may_ask_home_ = !holders_.empty() && home_requests_ < home_requests_max;
   if (reply.age && !reply.values.empty())
@@ -130,6 +138,7 @@ void RecordLookup::handle_holder(TimePoint now, const NodeId& holder, DirectoryM
 
 content::RecordSearch RecordLookup::result(TimePoint now) {
   content::RecordSearch search{record_};
+  search.has_skipped_zones = has_skipped_zones_;
   // Members before 0.3.0 do not wait for a claim.
   search.is_first = is_first_ && !is_satisfied() && directory_.do_all_members_take_part(now);
   if (!evidence_ || freshness_.is_outdated(query_.subject, evidence_->checked)) return search;

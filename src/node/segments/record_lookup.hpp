@@ -34,8 +34,9 @@ class RecordLookup {
   };
 
   /// All must outlive the object.
+  /// @param zones_use_origin  `transfer.cross_zone: origin`
   RecordLookup(const content::RecordQuery& query, content::Freshness& freshness,
-               DirectoryNode& directory);
+               DirectoryNode& directory, bool zones_use_origin = false);
 
   /// May be repeated before the first next().
   void offer_local(const std::optional<HeldRecord>& held);
@@ -43,6 +44,8 @@ class RecordLookup {
   [[nodiscard]] bool is_satisfied() const;
   /// nullopt at the end of the search.
   [[nodiscard]] std::optional<Request> next(TimePoint now);
+  /// For the last request of next().
+  [[nodiscard]] AwaitedPeer awaited_peer() const;
   /// @param reply  nullopt: the node is silent
   void handle_reply(TimePoint now, std::optional<DirectoryMessage> reply);
 
@@ -68,6 +71,7 @@ class RecordLookup {
   content::Freshness& freshness_;
   DirectoryNode& directory_;
   DirectoryKey key_;
+  bool stays_in_zone_;
 
   std::shared_ptr<content::CachedRecord> record_;
   std::optional<content::Evidence> evidence_;
@@ -83,6 +87,7 @@ class RecordLookup {
   bool may_ask_home_ = true;
   bool has_asked_members_ = false;
   bool is_first_ = false;
+  bool has_skipped_zones_ = false;
 };
 
 }  // namespace waggle::node

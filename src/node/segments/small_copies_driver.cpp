@@ -6,6 +6,7 @@
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::node {
@@ -26,11 +27,16 @@ boost::asio::awaitable<std::optional<std::string>> SmallCopies::copy(content::Pi
            member->state != gossip::MemberState::alive;
   });
   if (holders.empty()) co_return std::nullopt;
+  const auto is_far = [this](const NodeId& node) {
+    return !directory_.node().is_in_own_zone(node);
+  };
+  if (!std::ranges::all_of(holders, is_far)) std::erase_if(holders, is_far);
   const NodeId holder =
       holders[(core_.distributor().self().prefix() + ++copy_count_) % holders.size()];
   DirectoryMessage request{DirectoryMessage::Kind::read_blob, 0, {blob.size}};
   request.body = blob.digest.to_wire();
   auto reply = co_await directory_.call(holder, std::move(request));
+  if (reply) core_.distributor().count_download(holder, reply->body.size());
   if (!reply || reply->body.size() != blob.size || sha256_of(reply->body) != blob.digest)
     co_return std::nullopt;
   const auto bytes = std::make_shared<const Bytes>(std::move(reply->body));

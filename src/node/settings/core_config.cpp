@@ -51,6 +51,7 @@ DistributorConfig core_config(const Config& config, std::uint64_t disk_total_byt
   core.exchange.upstream_allowed = config.mirror.on_miss == "fetch";
   core.exchange.reports_sent_blocks = true;
   core.exchange.relays = config.transfer.relay;
+  core.exchange.zones_use_origin = config.transfer.cross_zone == "origin";
   core.exchange.mesh_members = config.transfer.mesh_members;
   core.exchange.extents_ahead_max = extents_ahead(config.mirror);
   core.exchange.in_flight_per_host = static_cast<std::uint32_t>(config.upstream.in_flight_per_host);
