@@ -17,6 +17,8 @@ class ProvisionalBlob {
       const BlobRef& blob, const std::optional<mirror::RangeSpec>& range) = 0;
   /// The origin has an open response with these chunks. @pre a reader wants them
   virtual void feed(const mirror::ByteRange& chunks) = 0;
+  /// See transfer::Exchange::mark_continued.
+  virtual void mark_continued() = 0;
   /// True while chunks are arriving, or the complete blob is being stored.
   [[nodiscard]] virtual bool is_under_way() const = 0;
   [[nodiscard]] virtual bool has_bytes() const = 0;

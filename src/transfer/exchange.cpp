@@ -309,6 +309,10 @@ void Exchange::set_read_ahead(SwarmId swarm, ReadAhead mode) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_read_ahead(mode);
 }
 
+void Exchange::mark_continued(SwarmId swarm) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->mark_continued();
+}
+
 void Exchange::set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_ahead(now, reader, is_ahead);
   impl_->settle_woken(now);
@@ -378,6 +382,9 @@ void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->members_changed();
   impl_->session_keeper.members_changed(now, impl_->members());
+  for (const auto& [id, session] : impl_->context.sessions.all())
+    impl_->context.sessions.find(id)->is_far =
+        id != group_session && impl_->context.node.is_far(session.peer);
   impl_->settle(now);
 }
 
@@ -385,6 +392,7 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
   impl_->leases.member_gone(node);
   impl_->context.paces.member_gone(node);
+  impl_->context.judge.member_gone(node);
   impl_->context.group.member_gone(node);
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(now, node);
   impl_->settle(now);
@@ -429,6 +437,7 @@ void Exchange::handle_timeout(TimePoint now) {
 
 void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide) {
   impl_->context.sessions.add(now, session, peer, is_wide);
+  impl_->context.sessions.find(session)->is_far = impl_->context.node.is_far(peer);
   for (const auto& [id, swarm] : impl_->swarms.wake_all())
     swarm->session_opened(now, session, peer);
   impl_->make_room_for_sessions(now);
@@ -519,11 +528,16 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   if (entry == nullptr) return std::nullopt;
   entry->last_used = now;
   if (!frame.relayed) entry->answered_at = now;
+  if (entry->is_far) impl_->context.out.stats().cross_zone_bytes += frame.length;
+  impl_->context.zone_probe.received(frame.length);
   Swarm* swarm = impl_->wake(frame.tag);
   if (swarm == nullptr) return std::nullopt;
   impl_->context.paces.add_received(frame.length);
   impl_->context.downlink.received(now, frame.length, true,
                                    swarm->state().readers.are_all_prefetch());
+  if (impl_->context.judge.take_frame(now, impl_->context.downlink.received_bytes(), session,
+                                      frame))
+    return std::nullopt;
   const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);

@@ -71,6 +71,7 @@ struct ExchangeConfig {
   Duration request_timeout_min = std::chrono::seconds(1);
   bool upstream_allowed = true;  ///< false: peers or nothing, no claims
   bool relays = true;  ///< passes on fresh chunks as they come; false: verified ones, on request
+  bool zones_use_origin = false;  ///< `transfer.cross_zone: origin`
   /// In a cluster of up to so many members all keep a session with each other (decision D-183).
   std::size_t mesh_members = 0;
   bool reports_sent_blocks = false;  ///< the driver calls block_sent: then a peer with
@@ -330,6 +331,7 @@ struct ExchangeStats {
   std::uint64_t relay_repairs = 0;   ///< blocks of such chunks that were pulled
   std::uint64_t relay_failures = 0;  ///< such chunks that were wrong
   std::uint64_t hedges_peer = 0, hedges_upstream = 0;  ///< second requests for overdue data
+  std::uint64_t cross_zone_bytes = 0;  ///< payload from other zones, with duplicates
   Claims::Stats claims;
 };
 struct SwarmStatus {
@@ -375,6 +377,8 @@ class Exchange {
                   bool lazy = false, std::uint64_t end = 0, bool is_ahead = false);
   /// Before add_reader(). The default is ReadAhead::eager.
   void set_read_ahead(SwarmId swarm, ReadAhead mode);
+  /// The blob is a segment, and its client has read the preceding one in order.
+  void mark_continued(SwarmId swarm);
   /// The reader's client is still in an earlier segment. It takes what other nodes fetch, but a
   /// provisional swarm turns to the origin for it only when the concurrency limit has room.
   void set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead);

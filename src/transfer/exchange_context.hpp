@@ -9,6 +9,7 @@
 #include "transfer/origin/origin_ledger.hpp"
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/output_queue.hpp"
+#include "transfer/peers/fetcher_judge.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/peer_paces.hpp"
 #include "transfer/precedence/uplink.hpp"
@@ -17,6 +18,7 @@
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/tainted.hpp"
+#include "transfer/zones/zone_probe.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -50,6 +52,8 @@ struct ExchangeContext {
   PeerPaces paces{origins, out};
   Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
   Uplink uplink{node.config().tuning.precedence, downlink, out};
+  ZoneProbe zone_probe{node.tuning().zones};
+  FetcherJudge judge{out, node.tuning().judge};
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

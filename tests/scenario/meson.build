@@ -19,6 +19,7 @@ scenario_sources = files(
   'store_test.cpp',
   'stranger_test.cpp',
   'swarm_test.cpp',
+  'uneven_test.cpp',
   'upstream_test.cpp',
 )
 if get_option('unity') != 'off'

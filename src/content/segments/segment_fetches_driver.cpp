@@ -157,7 +157,10 @@ void SegmentFetches::begin_early(const SourcedVersion& object, const ByteRange& 
   if (!has_room() || running(object, index) || held(object, index)) return;
   // At a quota, the request would take the turn of one that a client waits for.
   if (deps_.control.advise(object.source->server, limits::blob_bytes_max).wants_one_request) return;
-  if (const auto begun = fetch(object, index)) keep_open(*begun, range);
+  const auto begun = fetch(object, index);
+  if (!begun) return;
+  keep_open(*begun, range);
+  begun->blob->mark_continued();
 }
 
 // At once, so that this node has the claim before it tells others the version.

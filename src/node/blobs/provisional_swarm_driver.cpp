@@ -39,6 +39,11 @@ void ProvisionalSwarm::feed(const mirror::ByteRange& chunks) {
   });
 }
 
+void ProvisionalSwarm::mark_continued() {
+  deps_.swarm.input(
+      [&](TimePoint, transfer::Exchange& exchange) { exchange.mark_continued(swarm_); });
+}
+
 // The commit on a hung disk has no end.
 bool ProvisionalSwarm::is_under_way() const {
   return status().is_under_way && deps_.distributor.inventory().disk_state() != DiskState::hung;

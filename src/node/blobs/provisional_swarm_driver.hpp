@@ -30,6 +30,7 @@ class ProvisionalSwarm final : public content::ProvisionalBlob {
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
   void feed(const mirror::ByteRange& chunks) override;
+  void mark_continued() override;
   [[nodiscard]] bool is_under_way() const override;
   [[nodiscard]] bool has_bytes() const override { return status().have_bytes > 0; }
   [[nodiscard]] bool is_fetched_here() const override { return is_fetched_here_; }

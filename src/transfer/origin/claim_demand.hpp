@@ -28,7 +28,8 @@ class ClaimDemand {
   [[nodiscard]] std::uint32_t appetite(TimePoint now, std::uint32_t most) const;
 
   /// Asks for so many extents, and updates the WANT if anything in it has changed.
-  void update(TimePoint now, std::uint32_t extents);
+  /// @param slow  see FetcherWatch::slow_node
+  void update(TimePoint now, std::uint32_t extents, const std::optional<NodeId>& slow = {});
 
  private:
   const BlobState& blob_;

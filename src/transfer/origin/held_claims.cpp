@@ -109,8 +109,22 @@ void HeldClaims::extent_completed(TimePoint now, ExtentIndex extent) {
 }
 
 void HeldClaims::use_recovery_key() {
+  mode_ = SwarmMode::recovery;
+  change_key();
+}
+
+void HeldClaims::set_scope(TimePoint now, std::uint64_t scope) {
+  if (std::exchange(scope_, scope) == scope) return;
+  release_all(now);
+  withdraw(now, false);
+  change_key();
+  work_.claims_changed();
+}
+
+void HeldClaims::change_key() {
   routes_.remove_claimant(tag_);
-  key_.origin = with_mode(blob_.key().origin, SwarmMode::recovery);
+  key_.origin = with_mode(blob_.key().origin, mode_);
+  if (scope_ != 0) key_.origin += " zone:" + std::to_string(scope_);
   tag_ = key_.tag();
   routes_.add_claimant(tag_, blob_.id());
 }

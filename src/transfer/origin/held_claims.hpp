@@ -12,6 +12,7 @@
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/pending_work.hpp"
+#include "transfer/swarm/scope.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -85,6 +86,8 @@ class HeldClaims {
   void extent_completed(TimePoint now, ExtentIndex extent);
   /// Claims from here on go by a separate key, which the claims of the failed round do not block.
   void use_recovery_key();
+  /// Claims are shared only by nodes with the same ZonePlan::origin_scope. Releases those held.
+  void set_scope(TimePoint now, std::uint64_t scope);
   /// The swarm ends.
   void close(TimePoint now);
 
@@ -101,6 +104,8 @@ class HeldClaims {
   void check_invariants() const;
 
  private:
+  void change_key();
+
   const BlobState& blob_;
   const FetchTable& fetches_;
   const UpstreamStatus& upstream_;
@@ -111,6 +116,8 @@ class HeldClaims {
   Prng& prng_;
 
   SwarmKey key_;
+  std::uint64_t scope_ = 0;
+  SwarmMode mode_ = SwarmMode::normal;  ///< in addition to that of the blob's key
   SwarmTag tag_;
   std::set<ExtentIndex> owned_;
   std::set<ExtentIndex> to_fetch_;

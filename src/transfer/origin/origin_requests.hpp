@@ -67,7 +67,7 @@ class OriginRequests {
   /// True if another node is fetching the chunk: its frames are coming in, or it holds the lease.
   [[nodiscard]] bool is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) const;
   [[nodiscard]] bool is_lease_denied(std::uint32_t chunk) const {
-    return leases_.is_denied(blob_.tag(), chunk);
+    return leases_.is_denied(leased_blob().scoped_tag(), chunk);
   }
 
   [[nodiscard]] OriginWindow& window() const { return *window_; }
@@ -122,7 +122,9 @@ class OriginRequests {
   void renew_leases(TimePoint now);
 
  private:
-  [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
+  [[nodiscard]] Leases::Blob leased_blob() const {
+    return {blob_.tag(), blob_.key().digest, sources_.origin_scope()};
+  }
   [[nodiscard]] OriginWindow::Request describe(const SwarmFetch& fetch) const;
   /// Slices fill the links, so answers take longer than a container would wait.
   [[nodiscard]] bool is_among_slices() const {

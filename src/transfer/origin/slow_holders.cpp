@@ -72,7 +72,9 @@ bool SlowHolders::judge(TimePoint now) {
   content::OriginPace origin = requests_.window().pace();
   if (origin.rate == 0) origin = tuning_.assumed;
   // Without waggle the wanters would share the origin. Once it is in use, all requests count.
-  const std::size_t wanters = candidates_.all().size() - candidates_.holders().size() + 1;
+  const std::size_t wanters =
+      1 + count_values(candidates_.all(),
+                       [](const PeerCandidate& candidate) { return !candidate.holder; });
   origin.rate =
       was_slow ? origin.rate * static_cast<double>(std::max<std::size_t>(1, requests_.open_count()))
                : std::min(origin.rate, tuning_.origin_rate_max) / static_cast<double>(wanters);

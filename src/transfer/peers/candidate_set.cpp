@@ -15,6 +15,14 @@ namespace {
 
 constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the stack
 
+/// A transient swarm never asks the origin.
+ZonePlan::Mode first_zone_mode(const LocalNode& node, const BlobState& blob) {
+  const bool has_origin =
+      blob.server().starts_with("http") && mode_of(blob.key().origin) != SwarmMode::transient;
+  return node.config().zones_use_origin && has_origin ? ZonePlan::Mode::fenced
+                                                      : ZonePlan::Mode::grouped;
+}
+
 }  // namespace
 
 CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
@@ -25,9 +33,9 @@ CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, Pending
       bans_(bans),
       out_(out),
       prng_(prng),
+      zones_(node.view().zone(node.id()), first_zone_mode(node, blob)),
       row_(
-          blob.tag(), node.id(),
-          [&view = node.view()](const NodeId& other) { return view.zone(other); },
+          blob.tag(), node.id(), [this](const NodeId& other) { return zone_of(other); },
           node.tuning().row) {}
 
 void CandidateSet::add(const NodeId& node, bool holder) {
@@ -39,8 +47,12 @@ void CandidateSet::add(const NodeId& node, bool holder) {
   } else if (it->second.holder || !holder) {
     return;
   }
-  candidates_[node].holder = holder;
-  if (holder) holders_.insert(node);
+  PeerCandidate& added = candidates_[node];
+  added.holder = holder;
+  added.was_wanter = added.was_wanter || !holder;
+  added.zone = node_.view().zone(node);
+  has_zones_ = has_zones_ || added.zone != zones_.own();
+  if (holder && is_in_reach(node)) holders_.insert(node);
   if (holder) partial_.remove(node);
   is_row_stale_ = true;
   work_.want_peers();
@@ -73,7 +85,7 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
     for (const HopName name : names) {
       const NodeId* node = resolve(name);
       if (node == nullptr) continue;
-      if (!holders_.contains(*node) && partial_.reported(*node, is_partial)) row_.touch();
+      if (!find(*node)->holder && partial_.reported(*node, is_partial)) row_.touch();
       if (update_slow(now, *node, is_called_slow)) slowed.push_back(*node);
     }
   };
@@ -85,7 +97,7 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
 
 void CandidateSet::apply_ranges(const NodeId& node, const WantRangesMessage& message) {
   add(node, false);
-  if (find(node) == nullptr || holders_.contains(node)) return;
+  if (find(node) == nullptr || find(node)->holder) return;
   partial_.stated(node, message);
   row_.touch();
 }
@@ -170,12 +182,10 @@ void CandidateSet::put_neighbours_first(std::vector<NodeId>& wanters) {
   });
 }
 
-// Most bytes stay in this node's zone, and no zone becomes an island.
+// Most requests stay in the zone, but each node needs some peers for the chunks that it brings in.
 void CandidateSet::mix_zones(std::vector<NodeId>& nodes) const {
-  const ClusterView& view = node_.view();
-  const std::uint64_t own = view.zone(node_.id());
-  const auto far = std::stable_partition(
-      nodes.begin(), nodes.end(), [&](const NodeId& node) { return view.zone(node) == own; });
+  const auto far = std::stable_partition(nodes.begin(), nodes.end(),
+                                         [&](const NodeId& node) { return !is_far(node); });
   std::vector<NodeId> mixed;
   for (auto near = nodes.begin(), away = far; near != far || away != nodes.end();) {
     const bool is_far_turn = (mixed.size() + 1) % node_.tuning().peers.other_zone_one_in == 0;
@@ -188,11 +198,55 @@ const RelayRow& CandidateSet::refresh_row() {
   if (!std::exchange(is_row_stale_, false)) return row_;
   std::vector<NodeId> others;
   for (const auto& [node, candidate] : candidates_) {
+    if (zones_.mode() == ZonePlan::Mode::fenced && is_far(node)) continue;
     if (!candidate.holder && !candidate.dead_end && node_.view().is_live(node))
       others.push_back(node);
   }
   row_.set_others(std::move(others));
+  if (has_zones_) plan_zones();
   return row_;
+}
+
+void CandidateSet::plan_zones() {
+  std::set<Zone> with_holders, with_wanters;
+  for (const NodeId& node : row_.others()) with_wanters.insert(zone_of(node));
+  for (const auto& [node, candidate] : candidates_) {
+    if (candidate.holder && !candidate.was_wanter && !candidate.dead_end)
+      with_holders.insert(candidate.zone);
+  }
+  zones_.update(std::move(with_holders), with_wanters, load_le<std::uint64_t>(blob_.tag().bytes));
+  holders_.clear();
+  has_unreached_holders_ = false;
+  for (const auto& [node, candidate] : candidates_) {
+    if (!candidate.holder) continue;
+    if (zones_.reaches(candidate.zone, true)) {
+      holders_.insert(node);
+    } else {
+      has_unreached_holders_ = true;
+    }
+  }
+  is_supplier_scarce_ = zones_.supplier() == zones_.own() && wanters_outnumber_holders(0);
+  is_reach_changed_ = true;
+}
+
+void CandidateSet::widen_reach() {
+  using enum ZonePlan::Mode;
+  zones_.set_mode(zones_.mode() == fenced ? grouped : open);
+  is_row_stale_ = true;
+  refresh_row();
+  work_.want_peers();
+  work_.sources_changed();
+}
+
+bool CandidateSet::takes_at_supplier(const NodeId& node) const {
+  return zone_of(node) == zones_.supplier() && is_in_own_group(node) && !is_slow(hop_name(node));
+}
+
+bool CandidateSet::is_taken_at_supplier(ChunkIndex chunk) const {
+  return has_zones_ && zones_.supplier() != zones_.own() &&
+         std::ranges::any_of(row_.others(), [&](const NodeId& node) {
+           return takes_at_supplier(node) && partial_.wants(node, chunk);
+         });
 }
 
 bool CandidateSet::is_slow(HopName name) const {
@@ -201,22 +255,32 @@ bool CandidateSet::is_slow(HopName name) const {
 }
 
 CandidateSet::Group CandidateSet::own_group() const {
-  if (is_all_whole()) return {row_.size(), row_.rank()};
-  Group group;
+  if (is_all_whole() && !has_zones_) return {row_.size(), row_.size() + 1, row_.rank()};
+  const bool is_supplier = zones_.supplier() == zones_.own();
+  Group all{.takers = 1}, near{.takers = is_supplier ? 1U : 0U};
   for (const NodeId& other : row_.others()) {
     if (!is_in_own_group(other)) continue;
-    ++group.others;
-    if (other < node_.id()) ++group.rank;
+    near.others = ++all.others;
+    ++all.takers;
+    if (other < node_.id()) ++all.rank;
+    if (!has_zones_ || !takes_at_supplier(other)) continue;
+    ++near.takers;
+    if (other < node_.id() || !is_supplier) ++near.rank;
   }
-  return group;
+  return has_zones_ && near.takers > 0 ? near : all;
 }
 
-bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
-  const std::size_t holders = std::max(complete_peers, indexed_holders_);
-  // Readers of ranges cannot pull the rarest chunks first, so even two would ask for the same.
-  if (is_own_partial_)
-    return own_group().others >= partial_.idle_count() + std::max<std::size_t>(holders, 1);
-  return own_group().others > tuning().wanters_per_scarce_holder * holders;
+CandidateSet::Division CandidateSet::division(std::size_t complete_peers) const {
+  const std::size_t holders =
+      std::max(complete_peers, has_unreached_holders_ ? holders_.size() : indexed_holders_);
+  const std::size_t others = own_group().others;
+  if (!is_own_partial_ && others > tuning().wanters_per_scarce_holder * holders)
+    return Division::by_rotation;
+  // Readers of ranges cannot pull the rarest chunks first, and zones cannot trade them freely. Even
+  // two wanters would then ask the holder for the same ones.
+  const std::size_t idle = is_own_partial_ ? partial_.idle_count() : 0;
+  const bool has_rivals = others >= idle + std::max<std::size_t>(holders, 1);
+  return has_rivals && (is_own_partial_ || has_zones_) ? Division::by_leases : Division::none;
 }
 
 bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called_slow) {

@@ -15,6 +15,7 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/peer_bans.hpp"
+#include "transfer/zones/zone_plan.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,6 +30,8 @@ namespace waggle::transfer {
 /// A node that may become a peer or a relay hop.
 struct PeerCandidate {
   bool holder = false;
+  bool was_wanter = false;  ///< such a holder does not change the zones' groups in mid-download
+  Zone zone = 0;
   bool dead_end = false;   ///< it rejected this node, or is refused here: never tried again
   bool slow = false;       ///< it receives slowly or is banned here: it forwards no stripes
   bool is_behind = false;  ///< see PeerTracker::mark_laggards
@@ -57,14 +60,50 @@ class CandidateSet {
   /// Readers of ranges and readers of the whole blob divide a holder's blocks by different rules.
   /// Each group therefore relays them only within itself.
   [[nodiscard]] bool is_in_own_group(const NodeId& node) const {
-    return partial_.contains(node) == is_own_partial_;
+    return partial_.contains(node) == is_own_partial_ &&
+           (!has_zones_ || zones_.is_in_group(zone_of(node)));
   }
   [[nodiscard]] bool is_all_whole() const { return partial_.empty() && !is_own_partial_; }
-  /// The nodes of the row that are in this node's group, and those of them with a smaller id.
+  /// The nodes of the row that are in this node's group.
   struct Group {
-    std::size_t others = 0, rank = 0;
+    std::size_t others = 0;
+    /// Those that take shares from holders, with this node if it does. Where the supplier's zone
+    /// has wanters, only they do: a share from elsewhere would have to come back.
+    std::size_t takers = 0;
+    std::size_t rank = 0;  ///< among the takers, by id; `takers` if this node is none
   };
   [[nodiscard]] Group own_group() const;
+  /// True if a node in the supplier's zone is expected to take the chunk for this one.
+  [[nodiscard]] bool is_taken_at_supplier(ChunkIndex chunk) const;
+
+  [[nodiscard]] const ZonePlan& zones() const { return zones_; }
+  /// True once a candidate is in another zone.
+  [[nodiscard]] bool has_zones() const { return has_zones_; }
+  /// A node that is no candidate counts as being in this node's zone.
+  [[nodiscard]] Zone zone_of(const NodeId& node) const {
+    const PeerCandidate* candidate = has_zones_ ? find(node) : nullptr;
+    return candidate == nullptr ? zones_.own() : candidate->zone;
+  }
+  [[nodiscard]] bool is_far(const NodeId& node) const { return zone_of(node) != zones_.own(); }
+  /// See ZonePlan::reaches.
+  [[nodiscard]] bool is_in_reach(const NodeId& node) const {
+    return !is_far(node) || zones_.reaches(zone_of(node), find(node)->holder);
+  }
+  [[nodiscard]] bool has_unreached_holders() const { return has_unreached_holders_; }
+  /// True if this zone's holders supply a crowd.
+  [[nodiscard]] bool is_supplier_scarce() const { return is_supplier_scarce_; }
+  [[nodiscard]] bool can_widen_reach() const {
+    return zones_.mode() == ZonePlan::Mode::fenced ||
+           (has_zones_ && zones_.mode() == ZonePlan::Mode::grouped && zones_.supplier());
+  }
+  /// Moves on to the next ZonePlan::Mode.
+  void widen_reach();
+  /// True once after is_in_reach() may have changed.
+  [[nodiscard]] bool take_reach_changed() {
+    if (has_zones_) refresh_row();
+    return std::exchange(is_reach_changed_, false);
+  }
+
   /// See PartialWanters::closed.
   void forget_ranges(const NodeId& node) { partial_.closed(node); }
   /// The node with this short name, or nullptr. A member that is no candidate yet becomes one,
@@ -100,6 +139,7 @@ class CandidateSet {
   }
   /// The candidate with this short name, or nullptr.
   [[nodiscard]] const NodeId* named(HopName name) const { return find_in(by_name_, name); }
+  /// Those within reach.
   [[nodiscard]] const std::set<NodeId>& holders() const { return holders_; }
   [[nodiscard]] bool has_holders() const { return !holders_.empty(); }
   /// True if the candidate has rejected this node or is banned here.
@@ -115,9 +155,16 @@ class CandidateSet {
   /// True if many nodes want the blob from few holders. All wanters and all indexed holders count,
   /// with or without a session: the last nodes of a large swarm know few of the others, and learn
   /// late which of them are done.
-  [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const;
+  [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const {
+    return division(complete_peers) != Division::none;
+  }
+  /// How the wanters then divide the holders' blocks.
+  enum class Division : std::uint8_t { none, by_leases, by_rotation };
+  [[nodiscard]] Division division(std::size_t complete_peers) const;
 
  private:
+  void plan_zones();
+  [[nodiscard]] bool takes_at_supplier(const NodeId& node) const;
   void put_neighbours_first(std::vector<NodeId>& wanters);
   void mix_zones(std::vector<NodeId>& nodes) const;
   /// Returns true if the node was not slow before and is slow afterwards.
@@ -131,6 +178,7 @@ class CandidateSet {
   OutputQueue& out_;
   Prng& prng_;
 
+  ZonePlan zones_;
   RelayRow row_;
   PartialWanters partial_;
   bool is_row_stale_ = true;
@@ -139,6 +187,8 @@ class CandidateSet {
   std::unordered_map<HopName, NodeId> by_name_;
   std::size_t indexed_holders_ = 0;  ///< live holders in the index; most are not peers
   bool is_own_partial_ = false;
+  bool has_zones_ = false, has_unreached_holders_ = false, is_supplier_scarce_ = false;
+  bool is_reach_changed_ = false;
   bool has_news_ = false;
   bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
 };

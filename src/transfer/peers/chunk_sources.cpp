@@ -11,7 +11,7 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                            const RelayTable& relays, const BlameLedger& blame,
                            const MidstateList& list, const MulticastChannel& multicast,
                            const RelayTimer& timer, const FeederRelief& relief,
-                           const SwarmTuning::Sources& tuning)
+                           const ZoneBorder& border, const SwarmTuning::Sources& tuning)
     : candidates_(candidates),
       peers_(peers),
       assembler_(assembler),
@@ -22,13 +22,15 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
       multicast_(multicast),
       timer_(timer),
       relief_(relief),
+      border_(border),
       tuning_(tuning) {}
 
 bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
   if (blame_.has_suspects(chunk)) return false;
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& peer = entry.second;
-    return peer.has(chunk) && (!peer.all || (list_.has_links() && !are_holders_slow_)) &&
+    return peer.has(chunk) && peer.is_in_reach &&
+           (!peer.all || (list_.has_links() && !are_holders_slow_)) &&
            !peer.unprovable.test(to_value(chunk)) && !blame_.is_set_aside(now, entry.first);
   });
 }
@@ -52,7 +54,7 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
   // What the peer has from a holder comes without an attestation, so it would reject the request.
   if (!peer.all && !list_.has_links() && !candidates_.is_all_whole() && do_holders_serve(now))
     return false;
-  if (relief_.spares(now, peer, chunk)) return false;
+  if (relief_.spares(now, peer, chunk) || !border_.admits(now, peer, chunk)) return false;
   // Other peers have the chunk, or will have it in a moment.
   const bool has_other_source =
       peers_.availability().count(chunk) > 1 ||
@@ -79,7 +81,7 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
 bool ChunkSources::does_holder_answer(TimePoint now) const {
   return !are_holders_slow_ && std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& peer = entry.second;
-    return peer.all && peer.counted && list_.has_links() &&
+    return peer.all && peer.counted && peer.is_in_reach && list_.has_links() &&
            assembler_.has_answered_since(peer.session, now - tuning_.holder_timeout);
   });
 }

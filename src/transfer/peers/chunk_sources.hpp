@@ -14,6 +14,7 @@
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/midstate_list.hpp"
+#include "transfer/zones/zone_border.hpp"
 
 namespace waggle::transfer {
 
@@ -23,7 +24,8 @@ class ChunkSources {
                const ChunkAssembler& assembler, const TransferProgress& progress,
                const RelayTable& relays, const BlameLedger& blame, const MidstateList& list,
                const MulticastChannel& multicast, const RelayTimer& timer,
-               const FeederRelief& relief, const SwarmTuning::Sources& tuning);
+               const FeederRelief& relief, const ZoneBorder& border,
+               const SwarmTuning::Sources& tuning);
 
   /// Slow holders are still asked for chunks, but nothing waits for them.
   void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
@@ -55,6 +57,8 @@ class ChunkSources {
     return is_link_busy_ || does_holder_answer(now);
   }
   [[nodiscard]] const PartialWanters& partial_wanters() const { return candidates_.partial(); }
+  /// See Leases::Blob::scope: fenced zones each fetch from the origin.
+  [[nodiscard]] std::uint64_t origin_scope() const { return candidates_.zones().origin_scope(); }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }
@@ -73,6 +77,7 @@ class ChunkSources {
   const MulticastChannel& multicast_;
   const RelayTimer& timer_;
   const FeederRelief& relief_;
+  const ZoneBorder& border_;
   const SwarmTuning::Sources& tuning_;
   bool are_holders_slow_ = false;
   bool is_link_busy_ = false;

@@ -21,13 +21,18 @@ bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk
   const bool is_feeder = feeds(now, peer) || (is_sole && blob_.is_provisional());
   if (!is_feeder || now - progress_.last_from_peer() >= timer_.quiet_time()) return false;
   // Nodes join each blob a little after its feeder. One of them asks for what all have missed.
-  const auto turn = [&](const NodeId& node) { return mix_seed(node.prefix() + to_value(chunk)); };
+  const auto turn = [&](const NodeId& node) {
+    return std::pair(candidates_.zone_of(node) != candidates_.zone_of(peer.node),
+                     request_turn(node, chunk));
+  };
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& other = entry.second;
+    if (!other.is_in_reach) return false;
     if (is_sole)
       return other.node != peer.node && candidates_.partial().wants(other.node, chunk) &&
              turn(other.node) < turn(node_.id());
-    return other.has(chunk) && !feeds(now, other);
+    return other.has(chunk) && !feeds(now, other) &&
+           (candidates_.is_far(peer.node) || !candidates_.is_far(other.node));
   });
 }
 

@@ -8,6 +8,11 @@
 
 namespace waggle::transfer {
 
+/// Of several nodes that lack a chunk, the one with the lowest turn requests it for all.
+[[nodiscard]] inline std::uint64_t request_turn(const NodeId& node, ChunkIndex chunk) {
+  return mix_seed(node.prefix() + to_value(chunk));
+}
+
 class FeederRelief {
  public:
   /// All must outlive the object.

@@ -26,14 +26,40 @@ PeerConnector::PeerConnector(const LocalNode& node, const BlobState& blob, Pendi
       out_(out),
       replace_at_(blob.began() + tuning().replace_period) {}
 
+// One holder out of reach is kept, for probes and in case the zone's own fail.
+void PeerConnector::apply_reach(TimePoint now) {
+  if (!candidates_.take_reach_changed()) return;
+  std::vector<NodeId> spare;
+  for (const auto& [node, peer] : peers_.all()) {
+    peers_.set_in_reach(node, candidates_.is_in_reach(node));
+    if (!peer.is_in_reach && peer.outgoing && peer.all && !candidates_.find(node)->was_wanter)
+      spare.push_back(node);
+  }
+  for (std::size_t i = 1; i < spare.size(); ++i) drop(now, spare[i], true);
+}
+
+void PeerConnector::connect_far_holder(TimePoint now) {
+  if (!candidates_.has_unreached_holders()) return;
+  const NodeId* best = nullptr;
+  for (const auto& [node, candidate] : candidates_.all()) {
+    if (!candidate.holder || candidates_.is_in_reach(node)) continue;
+    if (peers_.all().contains(node)) return;
+    if (is_eligible(now, node, candidate) &&
+        (best == nullptr || candidate.index_rank < candidates_.find(*best)->index_rank))
+      best = &node;
+  }
+  if (best != nullptr && peers_.outgoing_count() < peers_.outgoing_max()) connect(now, *best);
+}
+
 void PeerConnector::fill(TimePoint now, bool spares_holders) {
+  if (!spares_holders) connect_far_holder(now);
   const std::size_t used = peers_.outgoing_count() + (spares_holders ? 1 : 0);  // one for later
   if (used >= peers_.outgoing_max()) return;
   std::vector<NodeId> holders;
   std::vector<NodeId> wanters;
   for (const auto& [node, candidate] : candidates_.all()) {
     if (!is_eligible(now, node, candidate) || (candidate.holder && spares_holders)) continue;
-    (candidate.holder ? holders : wanters).push_back(node);
+    if (candidates_.is_in_reach(node)) (candidate.holder ? holders : wanters).push_back(node);
   }
   if (holders.empty() && wanters.empty()) return;
   candidates_.rank(holders, wanters);
@@ -67,7 +93,7 @@ void PeerConnector::replace_worst(TimePoint now) {
   }
   if (worst == nullptr || !peers_.is_slow(*worst)) return;
   const bool has_replacement = std::ranges::any_of(candidates_.all(), [&](const auto& entry) {
-    return is_eligible(now, entry.first, entry.second);
+    return is_eligible(now, entry.first, entry.second) && candidates_.is_in_reach(entry.first);
   });
   const NodeId node = worst->node;  // outlives the peer
   if (has_replacement) suspend(now, node);

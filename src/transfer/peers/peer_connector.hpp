@@ -33,6 +33,8 @@ class PeerConnector {
   }
   /// Connects to more candidates if there is room. See SeedingPolicy::spares_holders.
   void fill(TimePoint now, bool spares_holders);
+  /// Tells the peers' records which of them are within reach. Due before any request.
+  void apply_reach(TimePoint now);
   /// Drops peers that do not answer a dial or an OPEN, and periodically the slowest of a full set.
   void replace_worst(TimePoint now);
   /// Answers an OPEN with this node's STATE and returns the peer, which is added if it is new.
@@ -57,6 +59,7 @@ class PeerConnector {
   void suspend(TimePoint now, const NodeId& node);
 
  private:
+  void connect_far_holder(TimePoint now);
   [[nodiscard]] bool is_eligible(TimePoint now, const NodeId& node,
                                  const PeerCandidate& candidate) const;
   void connect(TimePoint now, const NodeId& node);

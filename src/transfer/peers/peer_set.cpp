@@ -50,23 +50,33 @@ void PeerSet::count(SwarmPeer& peer) {
   const std::uint32_t chunks = blob_.layout().chunk_count();
   if (peer.have.size() != chunks) peer.have = Bitfield(chunks);
   if (peer.unprovable.size() != chunks) peer.unprovable = Bitfield(chunks);
+  peer.counted = true;
+  if (!peer.is_in_reach) return;
   if (peer.all) {
     availability_.add_complete();
   } else {
     availability_.add(peer.have);
   }
-  peer.counted = true;
 }
 
 void PeerSet::uncount(const NodeId& node) {
   SwarmPeer& peer = peers_.at(node);
-  if (!peer.counted) return;
+  if (!std::exchange(peer.counted, false) || !peer.is_in_reach) return;
   if (peer.all) {
     availability_.remove_complete();
   } else {
     availability_.remove(peer.have);
   }
-  peer.counted = false;
+}
+
+void PeerSet::set_in_reach(const NodeId& node, bool is_in_reach) {
+  SwarmPeer& peer = peers_.at(node);
+  if (peer.is_in_reach == is_in_reach) return;
+  const bool was_counted = peer.counted;
+  uncount(node);
+  peer.is_in_reach = is_in_reach;
+  if (was_counted) count(peer);
+  work_.wake_all_peers();
 }
 
 void PeerSet::recount() {
@@ -82,7 +92,7 @@ bool PeerSet::add_chunk(const NodeId& node, ChunkIndex chunk) {
   SwarmPeer& peer = peers_.at(node);
   if (!peer.have.set(to_value(chunk))) return false;
   peer.unprovable.reset(to_value(chunk));
-  availability_.add(chunk);
+  if (peer.is_in_reach) availability_.add(chunk);
   return true;
 }
 
@@ -92,7 +102,7 @@ void PeerSet::chunk_rejected(const NodeId& node, ChunkIndex chunk, RejectReason 
   if (!peer.counted) return;
   if (peer.all || reason == RejectReason::no_proof) {
     peer.unprovable.set(to_value(chunk));
-  } else if (peer.have.reset(to_value(chunk))) {
+  } else if (peer.have.reset(to_value(chunk)) && peer.is_in_reach) {
     availability_.remove(chunk);
   }
 }
@@ -173,7 +183,8 @@ std::size_t PeerSet::ready_count() const {
 }
 
 std::size_t PeerSet::partial_count() const {
-  return count_values(peers_, [](const SwarmPeer& peer) { return peer.counted && !peer.all; });
+  return count_values(
+      peers_, [](const SwarmPeer& peer) { return peer.counted && peer.is_in_reach && !peer.all; });
 }
 
 bool PeerSet::any_has_chunks() const {
@@ -199,7 +210,7 @@ bool PeerSet::is_slow(const SwarmPeer& peer) const {
 void PeerSet::check_invariants() const {
   Availability recount(blob_.size() ? blob_.layout().chunk_count() : 0);
   for (const auto& [node, peer] : peers_) {
-    if (!peer.counted) continue;
+    if (!peer.counted || !peer.is_in_reach) continue;
     WAGGLE_ASSERT(peer.link == SwarmPeer::Link::ready && peer.size == blob_.size());
     if (peer.all) {
       recount.add_complete();

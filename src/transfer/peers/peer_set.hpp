@@ -50,6 +50,8 @@ struct SwarmPeer {
   std::uint32_t timeouts = 0;                 ///< in a row
   bool banned = false;                        ///< it is asked for nothing, but still served
 
+  bool is_in_reach = true;  ///< see ZonePlan::reaches; if not, its chunks are not available
+
   [[nodiscard]] bool speaks_on(SessionId id) const {
     return link != Link::dialing && session == id;
   }
@@ -79,6 +81,7 @@ class PeerSet {
   /// Adds the peer's chunks to the availability, unless it is banned or states another size.
   void count(const NodeId& node) { count(peers_.at(node)); }
   void uncount(const NodeId& node);
+  void set_in_reach(const NodeId& node, bool is_in_reach);
   /// Counts all peers anew for a blob that starts from nothing. A proof that was useless before may
   /// be acceptable in the new round.
   void recount();

@@ -11,6 +11,13 @@ Leases::Leases(const NodeId& self, RegistrarOf registrar_of, Send send, const Le
       registrar_of_(std::move(registrar_of)),
       send_(std::move(send)) {}
 
+SwarmTag Leases::Blob::scoped_tag() const {
+  SwarmTag scoped = tag;
+  for (std::size_t i = 0; i < sizeof(scope); ++i)
+    scoped.bytes.at(i) ^= static_cast<std::byte>(scope >> (8 * i));
+  return scoped;
+}
+
 void Leases::tell(TimePoint now, const NodeId& to, const LeaseMessage& message) {
   if (message.run.first >= message.run.end) return;
   if (to == self_) return handle_message(now, self_, message);
@@ -24,30 +31,30 @@ bool Leases::is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const 
 
 std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRun run,
                                         bool is_patient) {
-  if (!requests_.contains({blob.tag, run.first})) {
+  if (!requests_.contains({blob.scoped_tag(), run.first})) {
     const NodeId registrar = registrar_of_(blob.digest);
     const bool is_silent = silent_.contains(registrar);
     if (!is_silent)
-      requests_[{blob.tag, run.first}] = {State::asked, registrar, now + tuning_.answer_timeout,
-                                          run.end, is_patient ? tuning_.patient_repeats : 0};
-    tell(now, registrar, {LeaseMessage::Kind::ask, blob.tag, run});
+      requests_[{blob.scoped_tag(), run.first}] = {State::asked, registrar,
+                                                   now + tuning_.answer_timeout, run.end,
+                                                   is_patient ? tuning_.patient_repeats : 0};
+    tell(now, registrar, {LeaseMessage::Kind::ask, blob.scoped_tag(), run});
     if (is_silent) return run;
   }
   ChunkRun granted{run.first, run.first};
-  while (granted.end < run.end && is_in(State::granted, blob.tag, granted.end))
-    requests_.erase({blob.tag, granted.end++});
+  while (granted.end < run.end && is_in(State::granted, blob.scoped_tag(), granted.end))
+    requests_.erase({blob.scoped_tag(), granted.end++});
   if (granted.end == granted.first) return std::nullopt;
   return note_held(now, blob, granted).run;
 }
 
 Leases::Held& Leases::note_held(TimePoint now, const Blob& blob, ChunkRun run) {
-  std::vector<Held>& runs =
-      held_.try_emplace(blob.tag, HeldOfBlob{blob.digest, {}}).first->second.runs;
+  std::vector<Held>& runs = held_[blob.tag];
   std::erase_if(runs, [&](const Held& held) {
     return held.run.end == run.end || now - held.renewed >= LeaseTable::lease_time;
   });
   if (runs.size() == held_runs_max) runs.erase(runs.begin());
-  return runs.emplace_back(Held{run, now, now});
+  return runs.emplace_back(Held{blob, run, now, now});
 }
 
 void Leases::keep(TimePoint now, const Blob& blob, ChunkRun run) {
@@ -58,12 +65,13 @@ void Leases::keep(TimePoint now, const Blob& blob, ChunkRun run) {
 
 void Leases::renew_kept(TimePoint now) {
   renewal_at_.reset();
-  for (auto& [tag, blob] : held_) {
-    for (Held& held : blob.runs) {
+  for (auto& [tag, runs] : held_) {
+    for (Held& held : runs) {
       if (held.kept_until <= now) continue;
       held.renewed = now;
       renewal_at_ = now + renew_period;
-      tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, tag, held.run});
+      tell(now, registrar_of_(held.blob.digest),
+           {LeaseMessage::Kind::renew, held.blob.scoped_tag(), held.run});
     }
   }
 }
@@ -71,16 +79,16 @@ void Leases::renew_kept(TimePoint now) {
 void Leases::release_all(TimePoint now, const Blob& blob) {
   const auto ended = held_.extract(blob.tag);
   if (ended.empty()) return;
-  for (const Held& held : ended.mapped().runs) release(now, blob, held.run);
+  for (const Held& held : ended.mapped()) release(now, held.blob, held.run);
 }
 
 void Leases::renew(TimePoint now, const Blob& blob, ChunkRun run) {
   if (run.first < run.end) note_held(now, blob, run);
-  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, blob.tag, run});
+  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, blob.scoped_tag(), run});
 }
 
 void Leases::release(TimePoint now, const Blob& blob, ChunkRun run) {
-  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::release, blob.tag, run});
+  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::release, blob.scoped_tag(), run});
 }
 
 bool Leases::is_denied(const SwarmTag& tag, std::uint32_t chunk) const {

@@ -32,6 +32,10 @@ class Leases {
   struct Blob {
     SwarmTag tag;
     Digest digest;
+    std::uint64_t scope = 0;  ///< only nodes with the same scope exclude each other
+
+    /// The tag in messages.
+    [[nodiscard]] SwarmTag scoped_tag() const;
   };
 
   Leases(const NodeId& self, RegistrarOf registrar_of, Send send, const LeaseTuning& tuning = {});
@@ -70,12 +74,9 @@ class Leases {
     std::uint32_t repeats = 0;  ///< left
   };
   struct Held {
+    Blob blob;
     ChunkRun run;
     TimePoint renewed, kept_until;
-  };
-  struct HeldOfBlob {
-    Digest digest;
-    std::vector<Held> runs;
   };
   static constexpr Duration kept_for = std::chrono::seconds(8);
   static constexpr std::size_t held_runs_max = 64;  ///< of one blob; older ones just expire
@@ -92,7 +93,7 @@ class Leases {
   LeaseTable table_;
   std::map<std::pair<SwarmTag, std::uint32_t>, Request> requests_;  ///< by chunk
   std::set<NodeId> silent_;
-  std::map<SwarmTag, HeldOfBlob> held_;
+  std::map<SwarmTag, std::vector<Held>> held_;
   std::optional<TimePoint> renewal_at_;
 };
 

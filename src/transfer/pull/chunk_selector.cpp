@@ -73,6 +73,18 @@ std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& pe
   return chunk ? chunk : pick_endgame(now, peer);
 }
 
+std::optional<ChunkIndex> ChunkSelector::pick_last(TimePoint now, const SwarmPeer& peer) const {
+  const ChunkRun run = is_transient(blob_.key()) ? readers_.transient_window()
+                                                 : ChunkRun{0, blob_.layout().chunk_count()};
+  for (std::uint32_t i = run.end; i-- > run.first;) {
+    const ChunkIndex chunk{i};
+    if (assembler_.is_unassigned(chunk) && readers_.wants(chunk) &&
+        sources_.may_request(now, peer, chunk))
+      return chunk;
+  }
+  return std::nullopt;
+}
+
 std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const SwarmPeer& peer) {
   const ChunkRun window = readers_.transient_window();
   const Bitfield& unassigned = assembler_.unassigned();

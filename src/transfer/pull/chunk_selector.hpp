@@ -39,6 +39,9 @@ class ChunkSelector {
   [[nodiscard]] std::optional<ChunkIndex> pick_pull_only(TimePoint now,
                                                          const SwarmPeer& peer) const;
 
+  /// The wanted chunk that the readers need last, so that none waits if the peer is slow.
+  [[nodiscard]] std::optional<ChunkIndex> pick_last(TimePoint now, const SwarmPeer& peer) const;
+
  private:
   [[nodiscard]] Duration hedge_wait_min() const;
   /// A reader's next chunk that another holder is slow to send.

@@ -14,14 +14,16 @@ class LeasedShares {
  public:
   LeasedShares(const BlobState& blob, Leases& leases) : blob_(blob), leases_(leases) {}
 
+  /// See Leases::Blob::scope.
+  void set_scope(std::uint64_t scope) { scope_ = scope; }
   [[nodiscard]] bool contains(ChunkIndex chunk) const { return renewed_.contains(to_value(chunk)); }
   [[nodiscard]] bool is_denied(ChunkIndex chunk) const {
-    return leases_.is_denied(blob_.tag(), to_value(chunk));
+    return leases_.is_denied(leased().scoped_tag(), to_value(chunk));
   }
 
   /// Returns false while the answer is pending, or if the first chunk is denied.
   bool acquire(TimePoint now, ChunkRun run) {
-    const auto granted = leases_.acquire(now, {blob_.tag(), blob_.key().digest}, run, true);
+    const auto granted = leases_.acquire(now, leased(), run, true);
     if (!granted) return false;
     for (std::uint32_t chunk = granted->first; chunk < granted->end; ++chunk) renewed_[chunk] = now;
     return true;
@@ -36,13 +38,16 @@ class LeasedShares {
     for (auto& [chunk, renewed] : renewed_) {
       if (now - renewed < Leases::renew_period) continue;
       renewed = now;
-      leases_.renew(now, {blob_.tag(), blob_.key().digest}, {chunk, chunk + 1});
+      leases_.renew(now, leased(), {chunk, chunk + 1});
     }
   }
 
  private:
+  [[nodiscard]] Leases::Blob leased() const { return {blob_.tag(), blob_.key().digest, scope_}; }
+
   const BlobState& blob_;
   Leases& leases_;
+  std::uint64_t scope_ = 0;
   std::map<std::uint32_t, TimePoint> renewed_;
 };
 

@@ -11,7 +11,7 @@ namespace waggle::transfer {
 PullScheduler::PullScheduler(PendingWork& work, const PeerSet& peers, ChunkAssembler& assembler,
                              const TransferProgress& progress, MidstateList& list,
                              SeedingPolicy& seeding, RepairScheduler& repairs, SeedStriper& striper,
-                             BlockGatherer& gatherer, ChunkSelector& selector)
+                             BlockGatherer& gatherer, ChunkSelector& selector, ZoneBorder& border)
     : work_(work),
       peers_(peers),
       assembler_(assembler),
@@ -21,7 +21,8 @@ PullScheduler::PullScheduler(PendingWork& work, const PeerSet& peers, ChunkAssem
       repairs_(repairs),
       striper_(striper),
       gatherer_(gatherer),
-      selector_(selector) {}
+      selector_(selector),
+      border_(border) {}
 
 void PullScheduler::run(TimePoint now, bool has_readers) {
   if (work_.take_all_peers_woken()) {
@@ -52,8 +53,10 @@ bool PullScheduler::is_saturated() const {
 }
 
 bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
+  if (!peer.is_in_reach) return probe(now, peer);
   if (peer.all && seeding_.spares_holders(now)) return false;
   if (peer.all && !list_.has_links()) list_.request(now, peer);
+  if (peer.all && seeding_.leaves_to_others(now, peer)) return false;
   const bool takes_share = peer.all && seeding_.takes_share();
   const auto pull_only = takes_share ? selector_.pick_pull_only(now, peer) : std::nullopt;
   const bool is_sole_seeder = peer.all && peers_.availability().complete() == 1;
@@ -68,11 +71,23 @@ bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
     if (seeding_.taker_count() == 1) repairs_.schedule(now);
     return false;
   }
-  const TimePoint deadline = now + progress_.chunk_timeout(peer.rate, peer.session, *chunk);
-  Download& download = assembler_.start(now, peer.session, peer.node, *chunk, deadline);
+  start_download(now, peer, *chunk);
+  return true;
+}
+
+bool PullScheduler::probe(TimePoint now, const SwarmPeer& peer) {
+  const auto chunk = border_.may_probe(now, peer) ? selector_.pick_last(now, peer) : std::nullopt;
+  if (!chunk) return false;
+  border_.probe_sent(now, peer, *chunk);
+  start_download(now, peer, *chunk);
+  return true;
+}
+
+void PullScheduler::start_download(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) {
+  const TimePoint deadline = now + progress_.chunk_timeout(peer.rate, peer.session, chunk);
+  Download& download = assembler_.start(now, peer.session, peer.node, chunk, deadline);
   download.from_complete = peer.all;
   if (assembler_.is_wide(peer.session)) download.set_unit(selector_.request_bytes(peer));
-  return true;
 }
 
 }  // namespace waggle::transfer

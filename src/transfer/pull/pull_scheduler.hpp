@@ -22,13 +22,16 @@ class PullScheduler {
   PullScheduler(PendingWork& work, const PeerSet& peers, ChunkAssembler& assembler,
                 const TransferProgress& progress, MidstateList& list, SeedingPolicy& seeding,
                 RepairScheduler& repairs, SeedStriper& striper, BlockGatherer& gatherer,
-                ChunkSelector& selector);
+                ChunkSelector& selector, ZoneBorder& border);
 
   /// Sends requests to the peers that were woken since the last call.
   /// @param has_readers  if false, only the chunks that are under way are completed
   void run(TimePoint now, bool has_readers);
 
  private:
+  void start_download(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk);
+  /// See ZoneProbe. Returns true if a chunk was assigned.
+  bool probe(TimePoint now, const SwarmPeer& peer);
   /// Returns true if the peer got more to do and may take still more.
   bool assign_work(TimePoint now, const SwarmPeer& peer);
   /// True if, with the many peers among readers of slices, the open requests fill this node's link.
@@ -44,6 +47,7 @@ class PullScheduler {
   SeedStriper& striper_;
   BlockGatherer& gatherer_;
   ChunkSelector& selector_;
+  ZoneBorder& border_;
 };
 
 }  // namespace waggle::transfer

@@ -33,7 +33,7 @@ SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const Rea
       leased_(blob, leases) {}
 
 bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
-  if (readers_.are_sparse()) return request_leased(now, seeder);
+  if (seeding_.uses_leases()) return request_leased(now, seeder);
   cancel_whole_chunks(seeder);
   // The blocks that the first chunks need do not wait for the random one.
   const bool is_random_pending = random_block_at_ &&
@@ -57,6 +57,7 @@ bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
 }
 
 bool SeedStriper::request_leased(TimePoint now, const SwarmPeer& seeder) {
+  leased_.set_scope(seeding_.lease_scope());
   leased_.renew(now, [this](ChunkIndex chunk) {
     return blob_.contains(chunk) && !blob_.has(chunk) && readers_.wants(chunk);
   });
@@ -103,6 +104,8 @@ bool SeedStriper::is_untaken(TimePoint now, const SwarmPeer& seeder, ChunkIndex 
   const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
   if (relayed != nullptr ? now - relayed->touched < tuning().silence_max
                          : !assembler_.is_unassigned(chunk))
+    return false;
+  if (seeding_.leaves_to_others(chunk) && stalled_for(now, chunk) < tuning().silence_max)
     return false;
   return !peers_.availability().is_spreading(chunk) ||
          (relayed == nullptr && stalled_for(now, chunk) >= tuning().silence_max);

@@ -26,7 +26,7 @@ bool SeedingPolicy::is_striped() {
 }
 
 std::size_t SeedingPolicy::taker_count() const {
-  const std::size_t all = candidates_.own_group().others + 1;
+  const std::size_t all = candidates_.own_group().takers;
   return node_.is_cluster_large() ? std::min(all, limits::share_takers_max) : all;
 }
 
@@ -35,7 +35,7 @@ bool SeedingPolicy::can_all_take_chunks() const {
   const std::size_t takers_max = taker_count();
   for (const NodeId& node : candidates_.row().others()) {
     if (!candidates_.is_in_own_group(node)) continue;
-    if (++takers > takers_max) break;
+    if (++takers > takers_max && !candidates_.has_zones()) break;
     if (!node_.view().takes_whole_chunks(node)) return false;
   }
   return true;
@@ -48,6 +48,10 @@ bool SeedingPolicy::spares_holders(TimePoint now) {
   if (!candidates_.has_news()) return is_early;
   if (!is_striped()) return false;
   return is_early || (rank() >= taker_count() && !is_quiet(now));
+}
+
+bool SeedingPolicy::leaves_to_others(TimePoint now, const SwarmPeer& holder) {
+  return candidates_.is_far(holder.node) && is_striped() && !takes_share() && !is_quiet(now);
 }
 
 bool SeedingPolicy::is_quiet(TimePoint now) {

@@ -33,8 +33,12 @@ class SeedingPolicy {
   [[nodiscard]] std::size_t taker_count() const;
   /// This node's place in the rotation.
   [[nodiscard]] std::size_t rank() const { return candidates_.own_group().rank; }
+  [[nodiscard]] bool uses_leases() const {
+    return readers_.are_sparse() || candidates_.division(peers_.availability().complete()) ==
+                                        CandidateSet::Division::by_leases;
+  }
   [[nodiscard]] bool takes_share() {
-    return is_striped() && (readers_.are_sparse() || rank() < taker_count());
+    return is_striped() && (uses_leases() || rank() < taker_count());
   }
   /// False if a taker is of a release that divides by blocks only.
   [[nodiscard]] bool can_all_take_chunks() const;
@@ -45,6 +49,13 @@ class SeedingPolicy {
   /// True if this node should not ask holders: it gets the takers' stripes, and turns to a holder
   /// only when none come. Who the takers are shows a moment after all nodes have begun.
   [[nodiscard]] bool spares_holders(TimePoint now);
+  /// True if the holder is in another zone, and its blocks come by way of other nodes.
+  [[nodiscard]] bool leaves_to_others(TimePoint now, const SwarmPeer& holder);
+  /// The same for one chunk that is taken under a lease.
+  [[nodiscard]] bool leaves_to_others(ChunkIndex chunk) const {
+    return candidates_.is_taken_at_supplier(chunk);
+  }
+  [[nodiscard]] std::uint64_t lease_scope() const { return candidates_.zones().holder_scope(); }
   /// True if no stripes come. The shares may belong to nodes that have finished, so nobody takes
   /// them.
   [[nodiscard]] bool is_quiet(TimePoint now);

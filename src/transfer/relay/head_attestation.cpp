@@ -38,7 +38,7 @@ bool HeadAttestation::accept(TimePoint now, const NodeId& sender, const HeadMess
     return false;
   }
   signed_ = head;
-  route_.branches = split_hops(message.next);
+  route_.branches = topology_.branches_of(message.next, true);
   return true;
 }
 

@@ -90,16 +90,49 @@ void RelayRow::set_others(std::vector<NodeId> others) {
   const auto own = std::upper_bound(places.begin(), places.end(), place_of(self_));
   own_place_ = static_cast<std::size_t>(own - places.begin());
   row_.clear();
-  for (const Place& place : places) row_.push_back(std::get<NodeId>(place));
+  zones_.clear();
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    if (i == 0 || places[i].first != places[i - 1].first)
+      zones_.push_back({i, i, places[i].first == place_of(self_).first});
+    ++zones_.back().end;
+    row_.push_back(places[i].second);
+  }
+}
+
+// The order of the other zones rotates, because the last ones have less to send. A zone of slow
+// nodes comes last.
+std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow,
+                                    const Filter& takes) const {
+  std::vector<HopName> all, last;
+  std::vector<std::vector<HopName>> far;
+  for (const ZoneRow& zone : zones_) {
+    std::vector<HopName> fit, slow;
+    for (const NodeId& node : std::span(row_).subspan(zone.begin, zone.end - zone.begin)) {
+      if (!takes || takes(node)) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
+    }
+    const bool is_fit = !fit.empty();
+    auto tree =
+        tree_of(stripe, std::move(fit), std::move(slow), zone.end - zone.begin >= tuning_.large);
+    if (!is_fit) {
+      last.insert(last.end(), tree.begin(), tree.end());
+    } else if (zone.is_own) {
+      all = std::move(tree);
+    } else {
+      far.push_back(std::move(tree));
+    }
+  }
+  for (std::size_t i = 0; i < far.size(); ++i) {
+    const auto& tree = far[(mix_seed(stripe / far.size()) % far.size() + stripe + i) % far.size()];
+    all.insert(all.end(), tree.begin(), tree.end());
+  }
+  all.insert(all.end(), last.begin(), last.end());
+  all.resize(std::min(all.size(), limits::relay_hops_max));
+  return all;
 }
 
 // Were slow nodes to keep their places, their work would go to the same few in every round.
-std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow,
-                                    const Filter& takes) const {
-  std::vector<HopName> fit, slow;
-  for (const NodeId& node : row_) {
-    if (!takes || takes(node)) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
-  }
+std::vector<HopName> RelayRow::tree_of(std::uint64_t stripe, std::vector<HopName> fit,
+                                       std::vector<HopName> slow, bool is_large) const {
   if (fit.empty()) fit.swap(slow);
   const std::size_t size = std::min(fit.size(), limits::relay_hops_max);
   if (size == 0) return {};
@@ -107,7 +140,6 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow,
   stripe += std::to_integer<std::uint64_t>(tag_.bytes[0]);  // blobs begin with different turns
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
-  const bool is_large = row_.size() >= tuning_.large;
   const std::size_t shift =
       is_large ? round % tuning_.large_shifts * (fit.size() / tuning_.large_shifts + 1)
                : shift_of(round, size);

@@ -315,7 +315,7 @@ struct RelayedChunk {
 /// Who passes a stripe on, among the nodes that want a blob. They stand in a row, and stripes take
 /// turns: every third node passes on every third stripe, and the rest only get it. So all have as
 /// much to send, at any moment. Who knows the same others has the same row, for every blob: so
-/// several need the same sessions. A zone stands together, and most copies stay in it.
+/// several need the same sessions. Each zone has its own row and tree.
 /// @source Castro et al. 2003 (SplitStream): an inner node of one tree is a leaf of all others
 class RelayRow {
  public:
@@ -342,7 +342,8 @@ class RelayRow {
     return static_cast<std::size_t>(std::ranges::lower_bound(others_, self_) - others_.begin());
   }
   /// To whom the stripe with this number in the blob goes, at most limits::relay_hops_max: the one
-  /// that gets it from this node, and then a list for split_hops(). O(others)
+  /// that gets it from this node, and then a list for split_hops(). There is one such
+  /// part for each zone, this node's first. O(others)
   /// @param is_slow  these come last, and have no turns while the others are enough
   /// @param takes  empty, or true for the nodes that the stripe is for
   [[nodiscard]] std::vector<HopName> hops(
@@ -352,14 +353,23 @@ class RelayRow {
   [[nodiscard]] std::vector<NodeId> neighbours() const;
 
  private:
+  /// The part of hops() for one zone.
+  [[nodiscard]] std::vector<HopName> tree_of(std::uint64_t stripe, std::vector<HopName> fit,
+                                             std::vector<HopName> slow, bool is_large) const;
+
   SwarmTag tag_;
   NodeId self_;
   ZoneOf zone_of_;
   SwarmTuning::Row tuning_;
   std::vector<NodeId> others_;
   std::uint64_t version_ = 0;
-  std::vector<NodeId> row_;    ///< the others as they stand in it
-  std::size_t own_place_ = 0;  ///< how many of them stand before this node
+  std::vector<NodeId> row_;  ///< the others as they stand in it
+  struct ZoneRow {
+    std::size_t begin = 0, end = 0;
+    bool is_own = false;
+  };
+  std::vector<ZoneRow> zones_;  ///< parts of `row_`
+  std::size_t own_place_ = 0;   ///< how many of them stand before this node
 };
 
 }  // namespace waggle::transfer

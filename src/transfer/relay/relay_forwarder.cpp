@@ -86,12 +86,13 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
   }
 }
 
-void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& message) {
+void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& message,
+                                        bool has_entered) {
   const std::uint32_t width = message.stripe_bytes;
   const std::uint32_t length =
       stripe_length(blob_.layout(), message.chunk, message.offset / width, width);
   const std::uint32_t step = frame_bytes_max(width);
-  for (RelayBranch& branch : topology_.split(now, message.next, width)) {
+  for (RelayBranch& branch : topology_.split(now, message.next, width, has_entered)) {
     std::erase_if(branch.rest, [&](HopName hop) { return is_served(hop, message.chunk); });
     const auto to = topology_.next_hop(now, branch.rest, width);
     if (!to) continue;
@@ -129,7 +130,7 @@ void RelayForwarder::route_requested(SessionId session, ChunkIndex chunk, std::s
 }
 
 std::vector<RelayBranch> RelayForwarder::pass_on(TimePoint now, const CrecMessage& message) {
-  std::vector<RelayBranch> branches = split_hops(*message.next);
+  std::vector<RelayBranch> branches = topology_.branches_of(*message.next, true);
   for (RelayBranch& branch : branches) {
     branch.to = topology_.next_hop(now, branch.rest);
     if (!branch.to) continue;

@@ -35,7 +35,7 @@ class RelayForwarder {
   /// wide stripe holds all the blocks that have come.
   void forward(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   /// The announced stripe belongs to a chunk that is already here: it leaves whole, from the store.
-  void forward_from_store(TimePoint now, const RelayMessage& message);
+  void forward_from_store(TimePoint now, const RelayMessage& message, bool has_entered);
   /// Starts a tree for a block that this node requested, if the other wanters need it too.
   void route_requested(SessionId session, ChunkIndex chunk, std::size_t index,
                        RelayedChunk& relayed);

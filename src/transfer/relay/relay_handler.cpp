@@ -39,7 +39,8 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
     multicast_receiver_.unicast_stripe_announced(now);
   }
   const ChunkIndex chunk = message.chunk;
-  if (blob_.has(chunk)) return forwarder_.forward_from_store(now, message);
+  if (blob_.has(chunk))
+    return forwarder_.forward_from_store(now, message, candidates_.is_far(node));
   relays_.drop_earlier_attempt(chunk, message.attempt);
   if (!relays_.arriving().contains(chunk)) {
     if (!relays_.begin_arriving(now, chunk, message.stripe_bytes)) return;
@@ -57,7 +58,8 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
     RelayStripe& stripe = relayed.stripes[i];
     // Any member can multicast in another's name, so such a stripe has no accountable sender.
     if (has_bytes) stripe.add_feeder({session, by_multicast ? NodeId{} : node, message.serial});
-    topology_.add_branches(now, stripe, message.next, relayed.stripe_bytes);
+    topology_.add_branches(now, stripe, message.next, relayed.stripe_bytes,
+                           candidates_.is_far(node));
     if (stripe.received > 0 && !is_verifying) forwarder_.forward(now, chunk, i, relayed);
   }
 }

@@ -15,6 +15,10 @@ namespace {
 
 constexpr std::uint64_t slow_hop_backlog = UINT64_MAX / 2;  // worse than any real backlog
 
+void append_hops(std::vector<HopName>& list, const std::vector<HopName>& more) {
+  list.insert(list.end(), more.begin(), more.end());
+}
+
 }  // namespace
 
 RelayTopology::RelayTopology(const LocalNode& node, const BlobState& blob, CandidateSet& candidates,
@@ -59,12 +63,44 @@ bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
   return candidates_.await_session(now, *node, tuning().dial_wait);
 }
 
+Zone RelayTopology::zone_of(HopName hop) {
+  const NodeId* node = candidates_.resolve(hop);
+  return node == nullptr ? candidates_.zones().own() : candidates_.zone_of(*node);
+}
+
+std::vector<HopName> RelayTopology::take_outside(Zone zone, std::vector<HopName>& hops) {
+  std::vector<HopName> outside;
+  if (!candidates_.has_zones()) return outside;
+  std::erase_if(hops, [&](HopName hop) {
+    if (zone_of(hop) == zone) return false;
+    outside.push_back(hop);
+    return true;
+  });
+  return outside;
+}
+
+// A zone in which nobody takes the stripe moves to the end, so that the others need not wait.
+std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopName>& rest,
+                                                 std::uint32_t stripe_bytes) {
+  if (!candidates_.has_zones()) return next_in_zone(now, rest, stripe_bytes);
+  std::optional<SessionId> session;
+  std::vector<HopName> skipped;
+  while (!session && !rest.empty()) {
+    const std::vector<HopName> later = take_outside(zone_of(rest.front()), rest);
+    session = next_in_zone(now, rest, stripe_bytes);
+    if (!session) append_hops(skipped, std::exchange(rest, {}));
+    append_hops(rest, later);
+  }
+  append_hops(rest, skipped);
+  return session;
+}
+
 // Normally that is the first of the list. A leaf takes its place if the first has a backlog (TCP
 // may wait seconds for what a full link lost), takes no stripes or cannot be reached. The leaf is
 // chosen at random, so that no node inherits all of another's work. The skipped node goes to the
 // end of the list, where nobody waits behind it.
-std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopName>& rest,
-                                                 std::uint32_t stripe_bytes) {
+std::optional<SessionId> RelayTopology::next_in_zone(TimePoint now, std::vector<HopName>& rest,
+                                                     std::uint32_t stripe_bytes) {
   while (!rest.empty() && needs_nothing(rest.front())) rest.erase(rest.begin());
   if (rest.empty()) return std::nullopt;
   const std::size_t first_leaf = 1 + inner_hops(rest.size() - 1);
@@ -102,17 +138,42 @@ std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch&
   return multicast_.takes_stripes(now) ? std::optional(group_session) : std::nullopt;
 }
 
+std::vector<RelayBranch> RelayTopology::branches_of(std::vector<HopName> hops, bool has_entered) {
+  std::vector<HopName> far = take_outside(candidates_.zones().own(), hops);
+  if (far.empty()) return split_hops(hops);
+  std::vector<std::size_t> borders{0};
+  for (std::size_t i = 1; has_entered && i < far.size(); ++i) {
+    if (zone_of(far[i]) != zone_of(far[i - 1])) borders.push_back(i);
+  }
+  std::vector<RelayBranch> branches;
+  if (borders.size() > node_.tuning().zones.chain_max) {
+    const auto middle = far.begin() + static_cast<std::ptrdiff_t>(borders[borders.size() / 2]);
+    branches.push_back({{middle, far.end()}, std::nullopt, 0});
+    far.erase(middle, far.end());
+  }
+  branches.push_back({std::move(far), std::nullopt, 0});
+  if (!hops.empty()) std::ranges::move(split_hops(hops), std::back_inserter(branches));
+  return branches;
+}
+
 // Every uplink is full, so a node that falls behind would stay behind, and with it all nodes that
 // it feeds. Such a node sends the stripe once, to a leaf that does its work.
 std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops,
-                                              std::uint32_t stripe_bytes) {
+                                              std::uint32_t stripe_bytes, bool has_entered) {
+  const std::vector<HopName> far = take_outside(candidates_.zones().own(), hops);
   move_slow_to_leaves(hops);
-  if (hops.size() < 2 || !out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
-                                                            leeway() * relay_fan * stripe_bytes))
-    return split_hops(hops);
-  const auto heir =
-      hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));
-  std::rotate(hops.begin(), heir, heir + 1);
+  const bool hands_over = hops.size() >= (far.empty() ? 2 : 1) &&
+                          out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
+                                                            leeway() * relay_fan * stripe_bytes);
+  if (hands_over) {
+    const auto heir =
+        hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));
+    std::rotate(hops.begin(), heir, heir + 1);
+  }
+  // Other zones must not wait behind a slow node.
+  hops.insert(hands_over && candidates_.is_slow(hops.front()) ? hops.begin() : hops.end(),
+              far.begin(), far.end());
+  if (!hands_over) return branches_of(std::move(hops), has_entered);
   return {RelayBranch{std::move(hops), std::nullopt, 0}};
 }
 
@@ -120,7 +181,8 @@ std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName
 // lost node then follow this one. Two nodes that both took the stripe from a holder stand in each
 // other's lists, so neither can rely on its own lists.
 void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
-                                 const std::vector<HopName>& hops, std::uint32_t stripe_bytes) {
+                                 const std::vector<HopName>& hops, std::uint32_t stripe_bytes,
+                                 bool has_entered) {
   const auto is_reached = [&](HopName hop) {
     return std::ranges::any_of(stripe.branches, [&](const RelayBranch& branch) {
       const Session* session = branch.to ? out_.sessions().find(*branch.to) : nullptr;
@@ -133,7 +195,8 @@ void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
   std::vector<HopName> more;
   std::ranges::remove_copy_if(hops, std::back_inserter(more), is_reached);
   if (more.empty() && !is_new) return;
-  std::ranges::move(split(now, std::move(more), stripe_bytes), std::back_inserter(stripe.branches));
+  std::ranges::move(split(now, std::move(more), stripe_bytes, has_entered),
+                    std::back_inserter(stripe.branches));
 }
 
 bool RelayTopology::pulls_instead(const NodeId& node) const {
@@ -143,7 +206,9 @@ bool RelayTopology::pulls_instead(const NodeId& node) const {
 }
 
 RelayRow::Filter RelayTopology::wanters_of(ChunkIndex chunk, bool is_from_holder) const {
-  if (candidates_.is_all_whole() && !candidates_.partial().has_slice_readers()) return {};
+  if (candidates_.is_all_whole() && !candidates_.partial().has_slice_readers() &&
+      !(is_from_holder && candidates_.has_zones()))
+    return {};
   return [this, chunk, is_from_holder](const NodeId& node) {
     if (!is_from_holder && pulls_instead(node)) return false;
     return candidates_.partial().wants(node, chunk) &&
@@ -198,11 +263,22 @@ void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t i
   auto joiners = take_late_joiners(now, stripe, takes);
   if (joiners.empty()) return;
   prng_.shuffle(std::span(joiners));  // the first ones forward it
-  const auto helper = random_recipient(now, stripe, joiners);
-  if (!helper) return add_branch(stripe, std::move(joiners));
-  out_.send(*helper,
-            RelayMessage{blob_.tag(), chunk, relayed.stripe_offset(index), *blob_.size(), no_bytes,
-                         std::move(joiners), relayed.attempt, false, relayed.stripe_bytes});
+  std::vector<HopName> unserved;
+  for (std::vector<HopName> left = joiners; !left.empty();) {
+    const Zone zone = zone_of(left.front());
+    std::vector<HopName> in_zone = std::exchange(left, {});
+    left = take_outside(zone, in_zone);
+    const auto helper = random_recipient(now, stripe, joiners, zone);
+    if (!helper) {
+      unserved.insert(zone == candidates_.zones().own() ? unserved.begin() : unserved.end(),
+                      in_zone.begin(), in_zone.end());
+      continue;
+    }
+    out_.send(*helper, RelayMessage{blob_.tag(), chunk, relayed.stripe_offset(index), *blob_.size(),
+                                    no_bytes, std::move(in_zone), relayed.attempt, false,
+                                    relayed.stripe_bytes});
+  }
+  add_branch(stripe, std::move(unserved));
 }
 
 bool RelayTopology::needs_nothing(HopName hop) {
@@ -268,16 +344,19 @@ void RelayTopology::add_branch(RelayStripe& stripe, std::vector<HopName> hops) {
 }
 
 std::optional<SessionId> RelayTopology::random_recipient(TimePoint now, const RelayStripe& stripe,
-                                                         const std::vector<HopName>& joiners) {
-  std::vector<SessionId> able;
+                                                         const std::vector<HopName>& joiners,
+                                                         Zone zone) {
+  std::vector<SessionId> near, far;
   for (const HopName hop : stripe.told) {
     if (candidates_.is_slow(hop) || std::ranges::find(joiners, hop) != joiners.end()) continue;
     const NodeId* node = candidates_.resolve(hop);
     const auto session = node == nullptr ? std::nullopt : out_.sessions().newest(*node);
     // A full queue does not matter, because the recipient is only sent a list.
     if (session && now >= out_.sessions().find(*session)->relay_rests_until)
-      able.push_back(*session);
+      (zone_of(hop) == zone ? near : far).push_back(*session);
   }
+  // A stripe that has left this zone does not come back.
+  const auto& able = near.empty() && zone != candidates_.zones().own() ? far : near;
   if (able.empty()) return std::nullopt;
   return able[prng_.below(able.size())];
 }

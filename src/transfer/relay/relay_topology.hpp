@@ -44,12 +44,18 @@ class RelayTopology {
   [[nodiscard]] bool may_multicast() const {
     return out_.sessions().find(group_session) != nullptr;
   }
-  /// Splits the hops that follow this node into branches.
+  /// Splits the hops that follow this node into branches: a tree for this zone, and a way to the
+  /// others.
+  /// @param has_entered  the stripe came from another zone. The zone where it began has no capacity
+  /// for a second way out.
+  [[nodiscard]] std::vector<RelayBranch> branches_of(std::vector<HopName> hops, bool has_entered);
+  /// The same for a stripe of data, which also goes by this node's backlog.
   std::vector<RelayBranch> split(TimePoint now, std::vector<HopName> hops,
-                                 std::uint32_t stripe_bytes = block_bytes);
+                                 std::uint32_t stripe_bytes = block_bytes,
+                                 bool has_entered = false);
   /// Adds branches for those of `hops` that the stripe does not reach yet.
   void add_branches(TimePoint now, RelayStripe& stripe, const std::vector<HopName>& hops,
-                    std::uint32_t stripe_bytes);
+                    std::uint32_t stripe_bytes, bool has_entered);
   /// Routes a stripe that starts at this node: by multicast if possible, else down a tree.
   /// @param number  the stripe's number in the blob, which selects the tree
   void start(TimePoint now, RelayStripe& stripe, std::uint64_t number,
@@ -70,6 +76,12 @@ class RelayTopology {
   }
   /// True for a node that cannot keep up with readers of slices. It pulls in its readers' order.
   [[nodiscard]] bool pulls_instead(const NodeId& node) const;
+  [[nodiscard]] Zone zone_of(HopName hop);
+  /// Removes and returns the hops that are not in the zone. Both parts keep their order.
+  [[nodiscard]] std::vector<HopName> take_outside(Zone zone, std::vector<HopName>& hops);
+  /// next_hop() for hops of one zone.
+  [[nodiscard]] std::optional<SessionId> next_in_zone(TimePoint now, std::vector<HopName>& rest,
+                                                      std::uint32_t stripe_bytes);
   /// True for this node and for holders.
   bool needs_nothing(HopName hop);
   /// Relayed bytes queued for the hop: very many for a slow one, empty without a session.
@@ -82,9 +94,9 @@ class RelayTopology {
   [[nodiscard]] std::vector<HopName> take_late_joiners(TimePoint now, RelayStripe& stripe,
                                                        const RelayRow::Filter& takes);
   static void add_branch(RelayStripe& stripe, std::vector<HopName> hops);
-  /// A random earlier recipient of the stripe that can forward it.
+  /// A random earlier recipient of the stripe that can forward it, in that zone if possible.
   std::optional<SessionId> random_recipient(TimePoint now, const RelayStripe& stripe,
-                                            const std::vector<HopName>& joiners);
+                                            const std::vector<HopName>& joiners, Zone zone);
   [[nodiscard]] const SwarmTuning::Topology& tuning() const { return node_.tuning().topology; }
 
   const LocalNode& node_;

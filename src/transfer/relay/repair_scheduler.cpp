@@ -73,7 +73,7 @@ std::vector<const SwarmPeer*> RepairScheduler::find_sources(TimePoint now, Chunk
   std::vector<const SwarmPeer*> prompt, late, scarce;
   const bool is_striped = seeding_.is_striped();
   for (const auto& [node, peer] : peers_.all()) {
-    if (!peers_.can_supply(now, peer, chunk)) continue;
+    if (!peer.is_in_reach || !peers_.can_supply(now, peer, chunk)) continue;
     if (peer.all && !list_.has_links()) list_.request(now, peer);
     const bool has_room =
         out_.sessions().find(peer.session)->asked_blocks < limits::requests_per_peer_max;

@@ -131,7 +131,7 @@ std::uint32_t SessionTable::relay_frame_bytes() const {
 std::optional<std::uint64_t> SessionTable::relay_turn(TimePoint now,
                                                       std::optional<std::uint64_t> turn) {
   const std::uint64_t most = unsent_max();
-  if (relay_waiting(now, std::max(tuning_.queue_bytes_min, most / 2)) < most) {
+  if (relay_waiting(now, std::clamp(tuning_.queue_bytes_min, most / 2, most - 1)) < most) {
     last_turn_ = 0;
     return std::nullopt;
   }

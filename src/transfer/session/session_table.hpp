@@ -51,6 +51,7 @@ struct Session {
   Duration relay_rest{};                        ///< how long the last time
   TimePoint slow_until{};                       ///< others say that its node gets things slowly
   TimePoint feeds_until{};                      ///< see FeederRelief
+  bool is_far = false;                          ///< its node is in another zone
   HopMemory hops_sent{}, hops_received{};
 
   /// Something of what it asked for has not come there yet.

@@ -18,6 +18,9 @@ class LocalNode {
   [[nodiscard]] const Identity& identity() const { return identity_; }
   [[nodiscard]] const NodeId& id() const { return identity_.node_id(); }
   [[nodiscard]] ClusterView& view() const { return view_; }
+  [[nodiscard]] bool is_far(const NodeId& node) const {
+    return view_.zone(node) != view_.zone(id());
+  }
   /// True if not all members have sessions with each other, or hear of each other at once.
   [[nodiscard]] bool is_cluster_large() const {
     return view_.registrar_candidates().size() > limits::small_cluster_max;

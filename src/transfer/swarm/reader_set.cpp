@@ -126,7 +126,8 @@ void ReaderSet::want_range(const SwarmReader& reader) {
     const std::uint64_t window = std::max(tuning().crowd_window_bytes, reader.offset / 2);
     ahead_end = std::max(ahead_end, ReadRuns::ahead_end(reader.offset, window, window / 8));
   }
-  if (std::exchange(accepts_all_, is_in_crowd()) != is_in_crowd()) ++version_;
+  const bool accepts = is_in_crowd() || (follows_segment_ && is_crowd_in_order_ && are_in_order());
+  if (std::exchange(accepts_all_, accepts) != accepts) ++version_;
   const std::uint64_t end = std::min(
       layout.size(),
       std::max({reader.offset + 1, reader.end, ahead_end - ahead_end % layout.chunk_bytes()}));

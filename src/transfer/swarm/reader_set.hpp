@@ -64,6 +64,8 @@ class ReaderSet {
     if (needs_proof_) want_all();
   }
   void set_read_ahead(ReadAhead mode) { read_ahead_ = mode; }
+  /// See Exchange::mark_continued.
+  void mark_continued() { follows_segment_ = true; }
   void set_ahead(TimePoint now, ReaderId id, bool is_ahead);
 
   /// Bytes of the chunk have arrived, so readers that wait for it need no bypass yet.
@@ -157,6 +159,7 @@ class ReaderSet {
   ReadRuns asked_;
   std::uint64_t asked_end_ = 0;
   bool has_continued_ = false;  ///< a range has begun where another ended
+  bool follows_segment_ = false;
   bool is_crowd_in_order_ = false;
   bool accepts_all_ = false;  ///< in a crowd, until the readers pause
   bool has_ranges_ = false;

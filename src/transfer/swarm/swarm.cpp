@@ -42,6 +42,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     control_.lifecycle.fail(now, SwarmError::unsupported);
     return;
   }
+  state_.held.set_scope(now, state_.candidates.zones().origin_scope());
   state_.candidates.refresh_holders();
   control_.proofs.resume_recovery(now);
   if (is_isolated(blob().key().origin)) return;
@@ -261,6 +262,7 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   if (blob().size() != message.size) return;
   if (!message.next) return pull_.responses.on_crec(now, session, node, message);
   relay_.relief.note_signer(now, message.signer);
+  relay_.watch.note_signer(message.signer.node_id(), message.chunk);
   if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
   proof_.verifier.link_arrived();
 }
@@ -274,6 +276,9 @@ std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId sessio
     if (session == group_session) relay_.multicast.frame_heard(now);
     place = relay_.stripes.on_relayed(now, session, frame);
   } else if (Download* download = state_.assembler.find(session, frame.chunk)) {
+    const bool is_last = download->received.count() + 1 == download->received.size();
+    if (is_last && state_.assembler.downloads().all().size() > 1)
+      relay_.border.chunk_arrived(now, session, frame.chunk);
     place = pull_.responses.on_block(now, session, frame, *download);
   } else if (pull_.blocks.frame_received(now, session, frame)) {
     place = relay_.stripes.on_requested(now, session, frame);
@@ -332,7 +337,9 @@ void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
 }
 
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
-  if (control_.fetch_handler.on_end(now, fetch, end) && !control_.failures.do_peers_offer())
+  const bool is_not_found = control_.fetch_handler.on_end(now, fetch, end);
+  const bool has_new_holders = widen_reach(now) && state_.candidates.has_holders();
+  if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer())
     control_.lifecycle.fail(now, SwarmError::not_found);
   if (end.kind == FetchEnd::Kind::failed && control_.failures.is_segment_failing())
     control_.lifecycle.fail(now, SwarmError::unreachable);
@@ -397,6 +404,7 @@ void Swarm::tick(TimePoint now) {
   }
   relay_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
   origin_.slow_holders.tick(now);
+  if (!state_.readers.are_partial() && !relay_.multicast.is_heard(now)) relay_.watch.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() && state_.readers.has_transient_window())
     state_.progress.restart(now);
@@ -457,13 +465,26 @@ void Swarm::update_demand(TimePoint now) {
   const std::uint32_t extents = appetite(now);
   const bool is_claiming = !blob().is_proven() && (extents > 0 || !state_.held.to_fetch().empty());
   const bool is_admitted = origin_.requests.window().set_claiming(blob().id(), is_claiming);
-  origin_.demand.update(now, is_admitted ? extents : 0);
+  origin_.demand.update(now, is_admitted ? extents : 0, relay_.watch.slow_node(now));
+}
+
+bool Swarm::widen_reach(TimePoint now) {
+  if (!state_.candidates.can_widen_reach() || blob().is_ended() || state_.readers.empty())
+    return false;
+  if (blob().size() && !state_.readers.is_any_blocked()) return false;
+  if (!relay_.border.must_widen(now, relay_.sources.have_holders_failed(now))) return false;
+  if (state_.candidates.has_unreached_holders()) state_.progress.restart(now);
+  state_.candidates.widen_reach();
+  state_.held.set_scope(now, state_.candidates.zones().origin_scope());
+  return true;
 }
 
 // A lazy reader's own chunk goes before the parts of extents, and those before pulls.
 void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
+  widen_reach(now);
+  pull_.connector.apply_reach(now);
   if (blob().is_provisional()) control_.segment.advance(now);
   state_.candidates.set_own_partial(state_.readers.are_partial());
   if (state_.readers.are_slicing() && !state_.candidates.partial().empty()) state_.peers.widen();

@@ -28,6 +28,7 @@ class Swarm {
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false,
                   std::uint64_t end = 0, bool is_ahead = false);
   void set_read_ahead(ReadAhead mode) { state_.readers.set_read_ahead(mode); }
+  void mark_continued() { state_.readers.mark_continued(); }
   void set_ahead(TimePoint now, ReaderId reader, bool is_ahead) {
     state_.readers.set_ahead(now, reader, is_ahead);
   }
@@ -122,6 +123,8 @@ class Swarm {
   void advance(TimePoint now);
   [[nodiscard]] Duration linger() const;
   void start_transfers(TimePoint now);
+  /// Turns to other zones if the sources within reach have failed. Returns true if it does.
+  bool widen_reach(TimePoint now);
   /// How many extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);

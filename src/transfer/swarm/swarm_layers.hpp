@@ -20,6 +20,7 @@
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
+#include "transfer/peers/fetcher_watch.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
@@ -98,6 +99,8 @@ struct RelayLayer {
   MulticastChannel multicast;
   RelayTimer timer;
   FeederRelief relief;
+  ZoneBorder border;
+  FetcherWatch watch;
   ChunkSources sources;
   RelayTopology topology;
   HeadAttestation head;

@@ -150,6 +150,40 @@ struct SwarmTuning {
     std::size_t young_blob_chunks = 8;
   } peers{};
 
+  /// ZoneBorder, ZoneProbe and RelayTopology.
+  struct Zones {
+    /// A stripe passes through at most so many further zones in a chain. More are halved.
+    std::size_t chain_max = 3;
+    /// A shorter download is not worth a probe.
+    Duration probe_after = std::chrono::milliseconds(200);
+    Duration probe_period = std::chrono::seconds(10);
+    /// A probe wins if it is so many times as fast as all other peers together.
+    std::uint64_t probe_factor = 3;
+    /// After so many wins in a row, other zones are used for `slow_for`.
+    std::uint32_t probe_wins = 3;
+    Duration slow_for = std::chrono::seconds(30);
+    /// With `transfer.cross_zone: origin`, the origin counts as down after either of these.
+    std::uint32_t origin_failures_max = 2;
+    Duration origin_silence_max = std::chrono::seconds(4);
+  } zones{};
+
+  /// FetcherJudge and FetcherWatch.
+  struct Judge {
+    /// The usual rate is measured over this time, and a probe ends after it.
+    Duration sample_time = std::chrono::milliseconds(600);
+    /// A probe requests what usually arrives in this time, within these bounds.
+    Duration probe_time = std::chrono::milliseconds(150);
+    std::uint64_t blocks_min = 3, blocks_max = 256, blocks_at_once = 16;
+    /// A link has room if a probe raises the rate by this factor.
+    double gain_min = 1.5;
+    /// There is no verdict if the rate falls below this share during the fetcher's probe.
+    double steady_share = 0.25;
+    Duration retry_after = std::chrono::seconds(2);
+    Duration verdict_for = std::chrono::minutes(10);
+    /// Registrars need two accusers, and the fetcher may be among these.
+    std::size_t judges_max = 4;
+  } judge{};
+
   /// HaveBatcher.
   struct Haves {
     /// HAVEs are collected this long into one message; those of relayed chunks, which all wanters

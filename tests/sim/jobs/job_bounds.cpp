@@ -49,7 +49,9 @@ std::optional<std::uint64_t> received_bytes_max(const JobNode& node) {
   return node.pattern == header ? 2 * limits::MiB : node.read_bytes() * 13 / 10;
 }
 
-std::uint64_t origin_bytes_max(const JobPlan& plan) { return plan.blob_bytes * 11 / 10; }
+std::uint64_t origin_bytes_max(const JobPlan& plan) {
+  return (plan.zones_use_origin ? plan.zone_count : 1) * plan.blob_bytes * 11 / 10;
+}
 
 std::uint64_t crossing_bytes_bound(const JobPlan& plan) {
   std::uint64_t bytes = 0;

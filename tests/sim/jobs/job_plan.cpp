@@ -52,8 +52,10 @@ void draw_rates(Prng& prng, const JobChoices& choices, JobPlan& plan) {
 void draw_zones(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   const std::size_t count = choices.zones.value_or(one_of(prng, {1, 1, 2, 3, 3, 4}));
   plan.zone_count = std::min(count, plan.nodes.size());
-  if (const int links = one_of(prng, {0, 0, 1, 2}); links > 0 && plan.zone_count > 1)
-    plan.uplink_rate = links * plan.healthy_rate;
+  plan.zones_use_origin = choices.zones_use_origin;
+  const std::uint64_t links = choices.uplink.value_or(one_of(prng, {0, 0, 1, 2}));
+  if (links > 0 && plan.zone_count > 1)
+    plan.uplink_rate = static_cast<double>(links) * plan.healthy_rate;
   const bool is_even = prng.chance(0.7);
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     plan.nodes[i].zone =
@@ -62,7 +64,8 @@ void draw_zones(Prng& prng, const JobChoices& choices, JobPlan& plan) {
 }
 
 void draw_holders(Prng& prng, const JobChoices& choices, JobPlan& plan) {
-  if (prng.chance(0.15) && !choices.holders && plan.zone_count < plan.nodes.size()) {
+  const bool is_each_held = (prng.chance(0.15) && !choices.holders) || choices.is_each_zone_held;
+  if (is_each_held && plan.zone_count < plan.nodes.size()) {
     // The first nodes are in different zones, so each zone gets one holder.
     for (std::size_t i = 0; i < plan.zone_count; ++i) plan.nodes[i].is_holder = true;
     return;
@@ -76,7 +79,12 @@ void draw_starts(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   double spread = one_of(prng, {0.0, 0.05, 0.5, download});
   if (choices.spread_ms) spread = static_cast<double>(*choices.spread_ms) / 1000;
   plan.start_spread = from_seconds(spread);
-  for (JobNode& node : plan.nodes) node.start = from_seconds(spread * prng.unit());
+  for (JobNode& node : plan.nodes) {
+    node.start = from_seconds(spread * prng.unit());
+    if (choices.are_slow_first)
+      node.start =
+          node.rate < plan.healthy_rate ? Duration() : node.start + std::chrono::milliseconds(500);
+  }
 }
 
 /// Returns ranges of up to `bytes` that begin `stride` apart.
@@ -171,7 +179,8 @@ SwarmWorldConfig JobPlan::world_config() const {
                           .seed = seed,
                           .node = {healthy_rate, healthy_rate},
                           .origin_rate = origin_rate,
-                          .mesh_members = 64};
+                          .mesh_members = 64,
+                          .zones_use_origin = zones_use_origin};
   config.zones.resize(zone_count);
   for (SwarmZone& zone : config.zones) zone.uplink_rate = uplink_rate.value_or(zone.uplink_rate);
   for (NodeIndex i = 0; i < nodes.size(); ++i) config.zones[nodes[i].zone].nodes.push_back(i);

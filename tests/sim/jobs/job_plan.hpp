@@ -41,6 +41,7 @@ struct JobNode {
   Duration start{};
   ReadPattern pattern{};
   std::vector<BlobRange> ranges;  ///< disjoint, in the order of the requests; none for a holder
+  std::optional<Duration> crashes_at{};
 
   [[nodiscard]] std::uint64_t read_bytes() const;
 };
@@ -56,6 +57,10 @@ struct JobChoices {
   std::optional<std::uint64_t> slow;       ///< the number of slow nodes
   std::optional<std::uint64_t> spread_ms;  ///< of the start times
   std::optional<ReadPattern> pattern;
+  std::optional<std::uint64_t> uplink;  ///< in node links; 0: unlimited
+  bool is_each_zone_held = false;
+  bool are_slow_first = false;
+  bool zones_use_origin = false;
 };
 
 struct JobPlan {
@@ -71,6 +76,7 @@ struct JobPlan {
   std::size_t ranges_at_once = 1;
   Duration range_gap{};  ///< from the end of a range to the next request
   std::vector<JobNode> nodes;
+  bool zones_use_origin = false;  ///< transfer.cross_zone: origin
 
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
   [[nodiscard]] SwarmWorldConfig world_config() const;

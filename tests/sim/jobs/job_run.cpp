@@ -77,6 +77,7 @@ class JobRun {
     const JobNode& node = plan_.nodes[index];
     world_.set_rates(index, {node.rate, node.rate});
     if (node.is_holder) world_.hold(index, blob_);
+    if (node.crashes_at) world_.crash(index, job_begin + *node.crashes_at);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
       request_next(index, job_begin + node.start);
   }

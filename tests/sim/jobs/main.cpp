@@ -23,6 +23,10 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --nodes-max=N  draws up to N nodes instead of 16
 These replace a drawn value:
   --nodes=N --mib=N --mbit=N --zones=N --holders=N --slow=N --spread-ms=N
+  --uplink=N     of each zone, in node links; 0: unlimited
+  --each-held=1  a holder in each zone
+  --slow-first=1 slow nodes start 0.5 s before the others
+  --cross-zone=origin
   --pattern=whole|whole_ranges|interleaved|slice_ranges|slice|header
 The exit status is 1 if a read did not finish or a byte bound was exceeded.
 )";
@@ -51,6 +55,10 @@ bool parse_choice(std::string_view name, std::string_view value, JobChoices& cho
   if (name == "--mbit") return set(choices.mbit, 1);
   if (name == "--zones") return set(choices.zones, 1);
   if (name == "--holders") return set(choices.holders, 0);
+  if (name == "--uplink") return set(choices.uplink, 0);
+  if (name == "--each-held") return choices.is_each_zone_held = value == "1";
+  if (name == "--cross-zone") return choices.zones_use_origin = value == "origin";
+  if (name == "--slow-first") return choices.are_slow_first = value == "1";
   if (name == "--slow") return set(choices.slow, 0);
   if (name == "--spread-ms") return set(choices.spread_ms, 0);
   const auto pattern = std::ranges::find(read_pattern_names, value);

@@ -42,6 +42,7 @@ transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeInd
   own.seed = mix_seed(config.seed * 1000 + index);
   own.relays = config.relays;
   own.mesh_members = config.mesh_members;
+  own.zones_use_origin = config.zones_use_origin;
   own.hash_lanes = config.has_sha_instructions || index % 2 == 0 ? 1 : sha256_lanes_max;
   own.tuning = transfer::Tuning::for_memory(transfer::MemoryScale(config.memory_bytes));
   own.reports_sent_blocks = true;

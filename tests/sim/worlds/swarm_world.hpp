@@ -66,6 +66,7 @@ struct SwarmWorldConfig {
   Duration resets = std::chrono::milliseconds(1);       ///< until peers see its sessions end
   std::vector<SwarmZone> zones{};                       ///< empty: one switch
   std::size_t mesh_members = 0;                         ///< transfer.mesh_members
+  bool zones_use_origin = false;                        ///< transfer.cross_zone: origin
 };
 
 /// The bytes [begin, end) of a blob.

@@ -282,7 +282,7 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->check_invariants();
   }
 
-  TEST_CASE("of eight peers two are of other zones, when there is a choice") {
+  TEST_CASE("a node with holders in its zone dials one holder elsewhere") {
     Bench bench;
     bench.view.size = 8 * MiB;
     for (std::uint8_t i = 10; i < 40; ++i) {
@@ -295,8 +295,8 @@ TEST_SUITE("transfer/exchange_session") {
     std::size_t near = 0, far = 0;
     for (const EnsureSession& dial : bench.take<EnsureSession>())
       ++(bench.view.zone(dial.node) == 0 ? near : far);
-    CHECK(near == 6);
-    CHECK(far == 2);
+    CHECK(near == 7);
+    CHECK(far == 1);
   }
 
   TEST_CASE("CANCEL takes back what has not left, of a blob that is here and of one under way") {

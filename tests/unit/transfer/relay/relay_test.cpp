@@ -537,7 +537,7 @@ TEST_SUITE("transfer/relay") {
     hop.exchange->check_invariants();
   }
 
-  TEST_CASE("most copies stay in their zone") {
+  TEST_CASE("a stripe's list has each zone in one piece, the sender's first") {
     const SwarmTag tag = SwarmKey{sha256_of(as_bytes("x")), "https://r:443"}.tag();
     std::vector<NodeId> others;
     std::map<HopName, std::uint64_t> zones;
@@ -551,16 +551,13 @@ TEST_SUITE("transfer/relay") {
     const NodeId self = identity_of(1).node_id();
     RelayRow row(tag, self, [&](const NodeId& node) { return zone_of.at(node); });
     row.set_others(others);
-    std::ptrdiff_t leaving = 0;
     constexpr std::uint64_t stripes = 120;
     for (std::uint64_t stripe = 0; stripe < stripes; ++stripe) {
-      const auto copies = copies_of(hop_name(self), row.hops(stripe), 1);
-      const auto leaves = [&](const auto& copy) {
-        return zones.at(copy.first) != zones.at(copy.second);
-      };
-      leaving += std::count_if(copies.begin(), copies.end(), leaves);
+      std::vector<std::uint64_t> order;
+      for (const HopName hop : row.hops(stripe)) order.push_back(zones.at(hop));
+      REQUIRE(order.size() == others.size());
+      CHECK(order.front() == zone_of.at(self));
+      CHECK(std::unique(order.begin(), order.end()) - order.begin() == 4);
     }
-    MESSAGE("of 118 copies leave their zone: ", static_cast<double>(leaving) / stripes);
-    CHECK(leaving <= static_cast<std::ptrdiff_t>(stripes * others.size() / 3));
   }
 }
