@@ -57,6 +57,11 @@ struct ObjectSource {
   std::function<void(std::uint64_t)> on_bytes;
   /// Is told the digest of each segment that this node has fetched.
   std::function<void(const Digest&)> on_segment;
+
+  /// True if the server has lately shown a request quota.
+  [[nodiscard]] bool has_quota() const {
+    return control->advise(server, limits::blob_bytes_max).wants_one_request;
+  }
 };
 
 struct SourcedVersion {

@@ -106,7 +106,8 @@ class ReadPattern {
   static constexpr std::uint64_t small_bytes = segment_bytes / 8;
 
   struct Plan {
-    bool is_bulk = false;  ///< all of its parts are worth their chunks
+    bool is_bulk = false;    ///< all of its parts are worth their chunks
+    bool continues = false;  ///< an earlier request
     std::uint64_t ahead_bytes = 0;
     /// The first bytes of the following segment, which are fetched early. Joining its swarm takes
     /// several round trips, in which the link would be idle.

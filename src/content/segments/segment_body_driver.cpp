@@ -175,6 +175,7 @@ void SegmentBody::open_reader(Slot& slot) {
   const content::OriginAdvice advice = advise(slot.part.first);
   if (source.always_shares && advice.pace.time_for(segment_bytes) <= unasked_time_max)
     owner.is_sparse = false;
+  if (plan_.continues && source.has_quota()) owner.is_sparse = false;
   const bool takes_rest = advice.wants_one_request && !running && &slot == &slots_.back();
   const std::uint64_t last = takes_rest ? last_unheld(slot) : slot.part.last;
   const std::uint64_t reach = parked_reach.value_or(version.chunks_around({last, last}).last);

@@ -156,7 +156,7 @@ void SegmentFetches::begin_early(const SourcedVersion& object, const ByteRange& 
   const std::uint64_t index = range.first / segment_bytes;
   if (!has_room() || running(object, index) || held(object, index)) return;
   // At a quota, the request would take the turn of one that a client waits for.
-  if (deps_.control.advise(object.source->server, limits::blob_bytes_max).wants_one_request) return;
+  if (object.source->has_quota()) return;
   const auto begun = fetch(object, index);
   if (!begun) return;
   keep_open(*begun, range);

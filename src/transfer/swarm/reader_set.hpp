@@ -63,6 +63,10 @@ class ReaderSet {
   void stalled() {
     if (needs_proof_) want_all();
   }
+  /// The origin has a request quota, so a client that reads on gets the rest in one request.
+  void requests_are_scarce() {
+    if (has_continued_ && read_ahead_ != ReadAhead::eager) want_all();
+  }
   void set_read_ahead(ReadAhead mode) { read_ahead_ = mode; }
   /// See Exchange::mark_continued.
   void mark_continued() { follows_segment_ = true; }

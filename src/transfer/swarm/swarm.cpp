@@ -486,6 +486,9 @@ void Swarm::start_transfers(TimePoint now) {
   widen_reach(now);
   pull_.connector.apply_reach(now);
   if (blob().is_provisional()) control_.segment.advance(now);
+  if (state_.readers.are_slicing() && !state_.candidates.has_holders() &&
+      origin_.requests.window().has_quota(now))
+    state_.readers.requests_are_scarce();
   state_.candidates.set_own_partial(state_.readers.are_partial());
   if (state_.readers.are_slicing() && !state_.candidates.partial().empty()) state_.peers.widen();
   pull_.ranges.announce();
