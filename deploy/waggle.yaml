@@ -11,7 +11,7 @@
 node:
   name: ""                      # shown in member and holder lists; "" = the host name; at most 64 bytes
   data_dir: /var/lib/waggle     # node identity and cache; one daemon per directory (locked)
-  zone: ""                      # rack or zone; peers in the same zone are preferred
+  zone: ""                      # rack or zone; downloads stay inside it where they can
   stop_timeout: 0s              # the time between SIGTERM and SIGKILL, which running downloads may use; 0s = unknown
   host_names: []                # further names under which a browser may reach this node's ports
 
@@ -32,6 +32,7 @@ transfer:
   threads: 0                    # workers for hashing and disk, at most 256; 0 = one per usable CPU, 2 to 32
   max_memory: 0                 # for the buffers of transfers, at least 384MiB; 0 = 96MiB per worker, within a quarter of the memory
   connections_per_peer: 8       # the most TCP connections to one node, up to 32; more than one only while that is faster
+  cross_zone: once              # once: content enters each zone one time | origin: each zone takes its own copy from the origin
   relay: true                   # relay chunks while they arrive; false: serve only verified chunks, on request
   mesh_members: 64              # up to this cluster size, every pair of nodes keeps a session open; 0: connect on demand
   multicast: ""                 # group:port, such as 239.255.79.48:7948, to send new chunks once to all nodes; needs a multicast switch
@@ -124,6 +125,7 @@ kubernetes:                     # events on waggled's pod; empty names are taken
   namespace: ""
   pod: ""
   node: ""
+  zone_label: ""                # the Node's label that fills an empty node.zone, such as topology.kubernetes.io/zone
 
 log:
   level: info                   # trace | debug | info | warn | error | critical | off; a reload applies it

@@ -65,10 +65,10 @@ def _(context):
     control.helm("uninstall", "waggle", "-n", "waggle")
     expect_equal(objects(control, "waggle"), before, "what is left in the namespace")
     roles = control.kubectl("get", "clusterroles,clusterrolebindings", "-o", "name")
-    expect("waggle" not in roles, "nothing of the cluster's own was made")
+    expect("waggle" not in roles, "nothing of the cluster's own is left")
 
 
-@case("waggle's service account may write events and read endpoint slices of its namespace, and nothing else")
+@case("waggle's service account may write events and read endpoint slices of its namespace, get nodes, and nothing else")
 def _(context):
     control = control_plane(context)
     control.helm("install", "waggle", CHART, "-n", "waggle")
@@ -86,8 +86,9 @@ def _(context):
 
     everybody = rules("nobody", "waggle")
     own = {what: verbs for what, verbs in rules("waggle", "waggle").items() if what not in everybody}
-    expect_equal(own, ALLOWED, "what waggle may do in its namespace")
-    expect_equal(rules("waggle", "default"), everybody, "what waggle may do elsewhere")
+    nodes = {("", "nodes"): {"get"}}
+    expect_equal(own, ALLOWED | nodes, "what waggle may do in its namespace")
+    expect_equal(rules("waggle", "default"), everybody | nodes, "what waggle may do elsewhere")
 
     token = control.kubectl("create", "token", "waggle", "-n", "waggle").strip()
     as_waggle = ("--kubeconfig", control.write_kubeconfig("waggle.yaml", token), "-n", "waggle")

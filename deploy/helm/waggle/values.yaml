@@ -126,7 +126,10 @@ extraEnv: []                     # as [{ name: HTTPS_PROXY, value: "http://proxy
 
 # For web identity on EKS: annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" }
 serviceAccount: { create: true, name: "", annotations: {} }
-rbac: { create: true }           # Events and EndpointSlices of this namespace, nothing else
+rbac:
+  create: true                   # Events and EndpointSlices of this namespace
+  readNodes: true                # also a ClusterRole to get Nodes, for zoneLabel
+zoneLabel: topology.kubernetes.io/zone   # the Node's label that gives node.zone unless config sets it; "" = none
 events: true                     # P2PConnected and others on the pods
 
 mirror:

@@ -58,6 +58,36 @@ data:
       - /etc/docker/certs.d
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: waggle-waggle-nodes
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: waggle-waggle-nodes
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: waggle-waggle-nodes
+subjects:
+  - kind: ServiceAccount
+    name: waggle
+    namespace: waggle
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: waggle
@@ -214,6 +244,7 @@ spec:
             - { name: WAGGLE_KUBERNETES_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: WAGGLE_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: WAGGLE_KUBERNETES_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            - { name: WAGGLE_KUBERNETES_ZONE_LABEL, value: "topology.kubernetes.io/zone" }
             # Keep this equal to terminationGracePeriodSeconds.
             - { name: WAGGLE_NODE_STOP_TIMEOUT, value: 300s }
           ports:

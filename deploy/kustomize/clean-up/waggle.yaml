@@ -58,6 +58,36 @@ data:
       - /etc/docker/certs.d
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: waggle-waggle-nodes
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: waggle-waggle-nodes
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: waggle-waggle-nodes
+subjects:
+  - kind: ServiceAccount
+    name: waggle
+    namespace: waggle
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: waggle

@@ -1,5 +1,6 @@
 unit_programs += {'k8s': {'sources': files(
   'endpoint_slice_test.cpp',
+  'node_zone_test.cpp',
   'pod_events_test.cpp',
   'pod_identity_test.cpp',
 ), 'dependencies': [node_dep]}}

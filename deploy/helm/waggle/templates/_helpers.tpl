@@ -40,6 +40,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{- define "waggle.dataDir" -}}/var/lib/waggle/data{{- end -}}
 
+{{/* `helm upgrade --reuse-values` from an older chart leaves the value out. */}}
+{{- define "waggle.zoneLabel" -}}
+{{- ternary .Values.zoneLabel "topology.kubernetes.io/zone" (hasKey .Values "zoneLabel") -}}
+{{- end -}}
+
 {{/* What every container may do: nothing beyond its own files. */}}
 {{- define "waggle.locked" -}}
 allowPrivilegeEscalation: false

@@ -133,6 +133,12 @@ spec:
             - { name: WAGGLE_KUBERNETES_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: WAGGLE_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: WAGGLE_KUBERNETES_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            {{- /* A variable, because an older image refuses an unknown key in its file. */}}
+            {{- if not (or (hasKey (($values.config).kubernetes | default dict) "zone_label") (contains "WAGGLE_KUBERNETES_ZONE_LABEL" (toJson $v.extraEnv))) }}
+            {{- with include "waggle.zoneLabel" $ }}
+            - { name: WAGGLE_KUBERNETES_ZONE_LABEL, value: {{ quote . }} }
+            {{- end }}
+            {{- end }}
             {{- if not (or (hasKey (($values.config).node | default dict) "stop_timeout") (contains "WAGGLE_NODE_STOP_TIMEOUT" (toJson $v.extraEnv))) }}
             # Keep this equal to terminationGracePeriodSeconds.
             - { name: WAGGLE_NODE_STOP_TIMEOUT, value: {{ $v.terminationGracePeriodSeconds | default 30 | int }}s }

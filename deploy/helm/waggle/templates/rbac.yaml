@@ -45,4 +45,33 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "waggle.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
+{{- if and (include "waggle.zoneLabel" .) (dig "readNodes" true .Values.rbac) }}
+{{- $nodes := printf "%s-%s-nodes" .Release.Namespace $name }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $nodes }}
+  labels:
+    {{- include "waggle.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $nodes }}
+  labels:
+    {{- include "waggle.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $nodes }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "waggle.serviceAccount" . }}
+    namespace: {{ .Release.Namespace }}
+{{- end }}
 {{- end }}

@@ -173,6 +173,23 @@ def _(_context):
     expect("30006" not in private and "waggle-objects" not in private, "buckets alone open no port")
 
 
+@case("pods are told the zone label and may get Nodes, unless the values say otherwise")
+def _(context):
+    standard = ["topology.kubernetes.io/zone"]
+    for values, labels, has_right in (
+            ({}, standard, True),
+            ({"zoneLabel": None, "rbac": {"readNodes": None}}, standard, True),  # as with --reuse-values
+            ({"zoneLabel": "rack"}, ["rack"], True),
+            ({"zoneLabel": ""}, [], False),
+            ({"config": {"kubernetes": {"zone_label": "rack"}}}, [], True),
+            ({"rbac": {"readNodes": False}}, standard, False),
+            ({"rbac": {"create": False}}, standard, False)):
+        code, manifests, complaint = render(values)
+        expect_equal(code, 0, complaint)
+        expect_equal(re.findall(r'WAGGLE_KUBERNETES_ZONE_LABEL, value: "(.*)"', manifests), labels, f"labels with {values}")
+        expect_equal("kind: ClusterRole" in manifests, has_right, f"a ClusterRole with {values}")
+
+
 @case("multiTenant sets challenge for every protocol and role, and the notes say what is exposed")
 def _(context):
     manifests = render(TENANTS)[1]

@@ -1,10 +1,12 @@
-"""The events that waggled writes on its pod, against a stand-in for the Kubernetes API."""
+"""The events that waggled writes on its pod, and the zone that it reads, against a stand-in for the Kubernetes API."""
 
+import hashlib
 import json
 import os
 import shutil
+import threading
 
-from harness.cases import expect_equal, long_case
+from harness.cases import case, expect, expect_equal, long_case
 from harness.cluster import program
 from harness.lan import Dns, Lan
 from harness.mock_registry import Authority, MockRegistry, Response
@@ -18,11 +20,11 @@ IN_POD = f'mount -t tmpfs tmpfs /run; mkdir -p {ACCOUNT_DIR}; mount --bind "$1" 
 class Pod:
     """A waggled on `host` with a service account, and an API server on that host's loopback."""
 
-    def __init__(self, host, join):
+    def __init__(self, host, join, answer=lambda request: Response(201, {}, request.body), env=None):
         authority = Authority(host.scratch, host.name)
         with host.inside():
             self._api = MockRegistry(host.scratch, tls=authority.issue("api", "127.0.0.1"))
-        self._api.filters.append(lambda request, _: Response(201, {}, request.body))
+        self._api.filters.append(lambda request, _: answer(request))
         account = host.dir(host.name, "account")
         shutil.copy(authority.certificate, os.path.join(account, "ca.crt"))
         with open(os.path.join(account, "token"), "w") as file:
@@ -30,7 +32,7 @@ class Pod:
         self.node = host.lan.node(host, join, {"kubernetes": {"events": "on", "namespace": "waggle", "pod": host.name}})
         self.node.process = host.start(
             host.name, ["sh", "-ec", IN_POD, "pod", account, program("waggled"), "--config", self.node.config_path],
-            env={"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self._api.port)})
+            env={"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self._api.port), **(env or {})})
 
     def events(self):
         return [json.loads(request.body)["reason"] for request in list(self._api.requests) if request.method == "POST"]
@@ -63,3 +65,36 @@ def _(context):
 
     lan.node(lan.host("late", (wire, ["10.9.0.9/24"])), ["10.9.0.1:7947"]).start()
     wait_for(lambda: pods["by-address"].events() == [*before, "P2PConnected"], 30, "P2PConnected once a peer answers")
+
+
+@case("a pod takes its zone from its Node's label, and starts without one if it cannot")
+def _(context):
+    label, longest = "topology.kubernetes.io/zone", "z" * 63
+    ended = threading.Event()
+    context.scratch.defer(ended.set)
+
+    def labelled(labels):
+        body = json.dumps({"metadata": {"labels": labels}}).encode()
+        return lambda request: Response(200, {}, body) if request.path == "/api/v1/nodes/worker" else Response(404)
+
+    def silent(_):
+        ended.wait()
+
+    rows = {"label": (labelled({label: "eu-1a"}), "eu-1a", "in zone eu-1a"),
+            "long": (labelled({label: longest}), f"{longest[:23]}-{hashlib.sha256(longest.encode()).hexdigest()[:8]}", "in zone"),
+            "fixed": (labelled({label: "eu-1a"}), "mine", None),
+            "no-label": (labelled({}), "", "has no label"),
+            "no-right": (lambda _: Response(403), "", "may not get nodes"),
+            "silent": (silent, "", "timed out")}
+    lan = Lan(context.scratch)
+    wire = lan.switch("wire")
+    for number, (name, (answer, zone, message)) in enumerate(rows.items(), 1):
+        env = {"WAGGLE_KUBERNETES_ZONE_LABEL": label, "WAGGLE_KUBERNETES_NODE": "worker"}
+        if name == "fixed":
+            env["WAGGLE_NODE_ZONE"] = zone
+        node = Pod(lan.host(name, (wire, [f"10.9.0.{number}/24"])), [], answer, env).node
+        node.wait_ready(30)
+        expect_equal([member["zone"] for member in node.api("members")["members"]], [zone], f"{name}: the zone")
+        lines = [line for line in node.log().splitlines() if " zone" in line]
+        expect(len(lines) == 1 and message in lines[0] if message else not lines, f"{name}: {lines}")
+        expect_equal(node.waggle("reload").returncode, 0, f"{name}: the exit code of a reload")
