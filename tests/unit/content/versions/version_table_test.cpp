@@ -78,6 +78,22 @@ TEST_SUITE("content/version_table") {
     CHECK_FALSE(table.find(now, query));
   }
 
+  TEST_CASE_FIXTURE(VersionRig, "zones that were passed over are searched when the store fails") {
+    query.has_record = true;
+    query.policy.stale_if_error = {};
+    const auto id = table.join(now, query);
+    REQUIRE(table.next(now, id) == VersionTable::Step::find_record);
+    CHECK(table.record_query(now, id).can_use_server);
+    content::RecordSearch search;
+    search.is_first = search.has_skipped_zones = true;
+    static_cast<void>(table.handle_record(now, id, search, std::nullopt));
+    REQUIRE(table.next(now, id) == VersionTable::Step::ask_server);
+    static_cast<void>(
+        table.handle_server(now, id, {nullptr, 503, mirror::MirrorError::unavailable, {}}, now));
+    REQUIRE(table.next(now, id) == VersionTable::Step::find_record);
+    CHECK_FALSE(table.record_query(now, id).can_use_server);
+  }
+
   TEST_CASE_FIXTURE(VersionRig, "an outage serves the last version unless a write may be newer") {
     read();
     now += 6min;

@@ -21,7 +21,9 @@ NodeId directory_node(std::uint64_t number) { return testing::identity_of(number
 struct OneHome {
   static constexpr DirectoryKey key = 7;
   std::set<NodeId> dead;
-  DirectoryTable table{[this](const NodeId& node) { return !dead.contains(node); }};
+  std::map<NodeId, std::uint64_t> zones;
+  DirectoryTable table{[this](const NodeId& node) { return !dead.contains(node); },
+                       [this](const NodeId& node) { return zones[node]; }};
   TimePoint now{std::chrono::hours(1)};
 
   std::vector<NodeId> claim(std::uint64_t node, std::vector<NodeId> lacking = {}) {
@@ -85,6 +87,44 @@ TEST_SUITE("node/directory") {
       CHECK(asked.front() == holders[2]);
       CHECK(std::vector(asked.end() - 3, asked.end()) == holders);
     }
+  }
+
+  TEST_CASE("a home keeps the three oldest holders and the latest of one zone") {
+    OneHome home;
+    for (std::uint64_t node = 1; node <= 9; ++node) home.claim(node);
+    CHECK(home.ask().nodes ==
+          std::vector{directory_node(1), directory_node(2), directory_node(3), directory_node(9)});
+  }
+
+  TEST_CASE("each reader is told its zone's first holder, in up to 15 zones") {
+    OneHome home;
+    for (std::uint64_t node = 0; node < 90; ++node) {
+      home.zones[directory_node(node)] = node / 6;
+      CHECK(home.claim(node).size() <= 2 * zone_holders_max);
+    }
+    for (std::uint64_t zone = 0; zone < 15; ++zone)
+      CHECK(std::ranges::count(home.claim(6 * zone + 5), directory_node(6 * zone)) == 1);
+    home.confirm(1, content::Confirmation::written, {});
+    CHECK(home.ask().nodes.empty());
+  }
+
+  TEST_CASE("all holders in the reader's zone are asked before any other") {
+    const std::vector holders{directory_node(1), directory_node(2), directory_node(3)};
+    for (DirectoryKey key = 1; key <= 32; ++key) {
+      const NodeId far = holders[key % 3];
+      HolderQueue queue(holders);
+      queue.spread(directory_node(4), key, [&](const NodeId& node) { return node != far; });
+      std::set<NodeId> asked;
+      while (!asked.contains(far)) asked.insert(queue.take().value());
+      CHECK(asked.size() == holders.size());
+    }
+  }
+
+  TEST_CASE("only its neighbours wait for the node that brings a record into a zone") {
+    CHECK(may_delay_read(AwaitedPeer::none, false));
+    CHECK(may_delay_read(AwaitedPeer::in_other_zone, true));
+    CHECK_FALSE(may_delay_read(AwaitedPeer::in_other_zone, false));
+    CHECK_FALSE(may_delay_read(AwaitedPeer::in_zone, true));
   }
 
   TEST_CASE("a dead holder is not named") {
