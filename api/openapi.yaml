@@ -680,6 +680,7 @@ components:
         draining: { type: boolean }
         paused: { type: boolean }
         pause_seconds_left: { type: number, nullable: true, description: null unless a pause with a duration is in effect }
+        cross_zone_bytes: { type: integer, description: "content received from other zones since the start, as in waggle_cross_zone_bytes_total" }
         hides_names: { type: boolean, description: answers to this caller leave out the content of protocols that are set to challenge }
         bytes:
           type: object
