@@ -24,11 +24,18 @@ class TailGuard {
   /// as aria2 does, so the last of those is no slice.
   void add_open() { has_open_read_ = true; }
 
+  /// The chunk is from an earlier download, whose client may be continuing after a pause or a
+  /// restart.
+  void add_resumed(const BlobLayout& layout, ChunkIndex chunk) {
+    touch(layout, layout.chunk_offset(chunk), layout.chunk_offset(chunk) + 1);
+    has_resumed_ = true;
+  }
+  [[nodiscard]] bool has_resumed() const { return has_resumed_; }
+
   /// Records a closed range [begin, end) of a file of `size` bytes.
   /// @param is_sparse  false if the whole file is fetched in any case
   Wait add(std::uint64_t begin, std::uint64_t end, std::uint64_t size, bool is_sparse) {
     const BlobLayout layout(size);
-    if (touched_.size() != layout.chunk_count()) touched_ = Bitfield(layout.chunk_count());
     // A large file's footer may have been passed through, or read in an earlier swarm.
     if (size > large_file_bytes) touch(layout, size - footer_bytes, size);
     touch(layout, begin, end);
@@ -46,12 +53,14 @@ class TailGuard {
   static constexpr std::uint64_t large_file_bytes = 16 * limits::MiB;
 
   void touch(const BlobLayout& layout, std::uint64_t begin, std::uint64_t end) {
+    if (touched_.size() != layout.chunk_count()) touched_ = Bitfield(layout.chunk_count());
     const std::uint32_t last = to_value(layout.chunk_at(end - 1));
     for (auto i = to_value(layout.chunk_at(begin)); i <= last; ++i) touched_.set(i);
   }
 
   Bitfield touched_;  ///< by chunk
   bool has_open_read_ = false;
+  bool has_resumed_ = false;
 };
 
 }  // namespace waggle::content

@@ -510,6 +510,8 @@ std::optional<std::uint64_t> Distributor::announced_size(const Digest& digest) c
 
 std::uint64_t Distributor::zone(const NodeId& node) const {
   const gossip::Member* member = gossip_.find(node);
+  // A session can open before gossip brings its node. That must not split a cluster of one zone.
+  if (member == nullptr) member = gossip_.find(self_);
   return member == nullptr ? 0 : std::hash<std::string>()(member->zone);
 }
 

@@ -75,10 +75,24 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   if (wait == Wait::at_file_end) return 0;
   if (wait == Wait::none) {
     if (is_sparse) cursor_.hold_from(*size);
+    if (is_sparse && !progress.layout()) unheld_ = range;
     return is_sparse ? end : 0;
   }
   cursor_.hold_from(end - std::min(end, limits::held_tail_bytes));
   return 0;
+}
+
+void SwarmReader::replan_range(std::uint64_t size) {
+  const mirror::ByteRange range = *std::exchange(unheld_, std::nullopt);
+  const std::uint64_t end = range.last + 1;
+  content::TailGuard& guard = deps_.swarms.tail_guard(swarm_);
+  if (end > size || !guard.has_resumed() ||
+      guard.add(range.first, end, size, true) == content::TailGuard::Wait::none)
+    return;
+  cursor_.hold_from(end - std::min(end, limits::held_tail_bytes));
+  deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
+    exchange.add_reader(now, swarm_, id_, reported_offset_, true, 0);
+  });
 }
 
 SwarmReader::~SwarmReader() {
@@ -156,6 +170,9 @@ void SwarmReader::advance() {
 }
 
 Result<const SwarmProgress*> SwarmReader::current_progress() {
+  if (const SwarmProgress* opened = unheld_ ? deps_.swarms.find(swarm_) : nullptr;
+      opened != nullptr && opened->layout())
+    replan_range(opened->layout()->size());
   if (failure_) return failure_->error;
   const SwarmProgress* progress = deps_.swarms.find(swarm_);
   if (progress == nullptr) return MirrorError::unavailable;
@@ -173,7 +190,7 @@ void SwarmReader::fail(SwarmFailure failure) {
 
 bool SwarmReader::offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
                               content::Source source) {
-  return !is_busy_ && cursor_.offer_first(progress, offset, bytes, source);
+  return !is_busy_ && !unheld_ && cursor_.offer_first(progress, offset, bytes, source);
 }
 
 // Wrong bytes that the client has received cannot be recalled, so such a reader fails. Any other

@@ -56,6 +56,8 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
 
   /// Applies a sparse read's policy. @return the `end` for Exchange::add_reader
   std::uint64_t plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec);
+  /// Asks the TailGuard again, which knows the chunks of an earlier download once the file is open.
+  void replan_range(std::uint64_t size);
   /// Null while the size is unknown. Offers the blob's head to the cursor.
   [[nodiscard]] Result<const SwarmProgress*> current_progress();
   void report_position(std::uint64_t offset);
@@ -82,8 +84,9 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   bool is_segment_;  ///< its caller must not complete discarded bytes from another source
   std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;
-  cache::PartialHandle partial_;   ///< kept because the swarm may close before the reader is done
-  cache::PartialHandle located_;   ///< keeps the descriptor of the last part open
+  cache::PartialHandle partial_;  ///< kept because the swarm may close before the reader is done
+  cache::PartialHandle located_;  ///< keeps the descriptor of the last part open
+  std::optional<mirror::ByteRange> unheld_;  ///< a range that awaits replan_range()
   bool is_range_pending_ = false;  ///< the exchange learns a sparse suffix once the size is known
   bool is_busy_ = false;           ///< a worker is reading or checking the file
 };

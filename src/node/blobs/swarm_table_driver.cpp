@@ -74,6 +74,8 @@ void SwarmTable::set_size(SwarmId swarm, std::uint64_t size) {
 std::uint64_t SwarmTable::add_chunk(SwarmId swarm, ChunkIndex chunk, content::Source source) {
   Entry& entry = swarms_[swarm];
   const std::uint64_t added = entry.progress.add_chunk(chunk, source);
+  if (added > 0 && source == content::Source::local)
+    entry.tail_guard.add_resumed(*entry.progress.layout(), chunk);
   wake(entry);
   return added;
 }

@@ -94,7 +94,8 @@ class CandidateSet {
   [[nodiscard]] bool is_supplier_scarce() const { return is_supplier_scarce_; }
   [[nodiscard]] bool can_widen_reach() const {
     return zones_.mode() == ZonePlan::Mode::fenced ||
-           (has_zones_ && zones_.mode() == ZonePlan::Mode::grouped && zones_.supplier());
+           (has_zones_ && zones_.mode() == ZonePlan::Mode::grouped &&
+            zones_.supplier() == zones_.own());
   }
   /// Moves on to the next ZonePlan::Mode.
   void widen_reach();

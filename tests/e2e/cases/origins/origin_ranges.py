@@ -7,7 +7,7 @@ import http.client
 from harness.cases import case, expect, expect_equal, long_case
 from harness.hub_clients import in_background
 from harness.image import MIB
-from harness.mock_hub import MockHub
+from harness.mock_hub import MockHub, Response
 from harness.mock_registry import MockRegistry
 from harness.origins.content import HubFile, Layer, expect_at_most
 from harness.process import wait_for
@@ -119,6 +119,37 @@ def _(context):
     concurrent.futures.wait([last], timeout=1)
     hub.release()
     expect(last.result() is None, "the last range succeeded")
+
+
+@case("a corrupt Hub file does not complete if its last range is read after a restart")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 24 * MIB)
+    hub.corrupt(file.lfs, MIB, times=100)
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    expect(read_or_none(file, node, range(12 * MIB)) is not None, "the first range failed")
+    expect_equal(node.terminate(), 0, "exit code")
+    node.start().wait_ready()
+    expect(read_or_none(file, node, range(12 * MIB, file.size)) is None, "the last range succeeded")
+
+
+@case("at a request quota, ranges that continue each other do not cost a request each")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 32 * MIB)
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    requests = []
+
+    def refuse_second(request, proceed):
+        if request.port != "cdn":
+            return proceed(request)
+        requests.append(request)
+        return Response(429, {"Retry-After": "1"}) if len(requests) == 2 else proceed(request)
+
+    hub.filters.append(refuse_second)
+    for first in range(0, file.size, MIB):
+        file.expect_read(node, range(first, first + MIB))
+    expect_at_most(len(requests), 12, "requests for 32 ranges")
 
 
 @case("a range that is read again and again does not wait for the rest of its Hub file")

@@ -120,7 +120,10 @@ TEST_SUITE("transfer/session_table") {
         table.relay_queued(now, bob, static_cast<std::uint32_t>(sent));
         table.relay_sent(now, bob, static_cast<std::uint32_t>(sent));
       }
-      table.relay_queued(now, bob, 1 * MiB);
+      table.relay_queued(now, bob, 768 * limits::KiB);
+      CHECK_FALSE(table.relay_turn(now, std::nullopt).has_value());  // that peer may be slow
+      table.add(now, SessionId{9}, identity_of(9).node_id());
+      table.relay_queued(now, *table.find(SessionId{9}), 256 * limits::KiB);
       CHECK(table.relay_turn(now, std::nullopt).has_value() == (sent == 1 * MiB));
     }
   }
