@@ -89,6 +89,10 @@ bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
     return false;
   const TimePoint* announced = find_in(announced_, chunk);
   if (announced == nullptr || starves_reader(now, chunk)) return false;
+  // The sender may not have known yet that a reader of ranges wants the chunk.
+  if (relayed == nullptr && readers_.are_slicing() && first_wide_ &&
+      now - std::max(*announced, *last_stripe_) >= beat() / 5)
+    return false;
   // If the chunk is merely late, at least one stripe comes soon.
   const Duration allowed = grace(now);
   return now - *announced < (relayed == nullptr ? std::min(allowed, patience()) : allowed);
