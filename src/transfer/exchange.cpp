@@ -486,7 +486,7 @@ void Exchange::end_batch(TimePoint now) {
 
 std::size_t Exchange::awaited_frames(SessionId session) const {
   const Session* found = impl_->context.sessions.find(session);
-  return found == nullptr ? 0 : found->asked_blocks;
+  return found == nullptr ? 0 : found->asked_blocks + impl_->context.judge.awaited_frames(session);
 }
 
 void Exchange::group_opened(TimePoint now) {

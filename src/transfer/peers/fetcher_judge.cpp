@@ -33,6 +33,12 @@ bool FetcherJudge::wants_trial(TimePoint now, const NodeId& fetcher) const {
   return verdict == nullptr || verdict->until <= now;
 }
 
+bool FetcherJudge::take_turn(TimePoint now, std::size_t rank) {
+  if (!turn_at_ || now - *turn_at_ >= tuning_.sample_time)
+    turn_at_ = now + static_cast<int>(rank) * tuning_.sample_time;
+  return now >= *turn_at_;
+}
+
 void FetcherJudge::begin(TimePoint now, std::uint64_t total, const Trial& trial) {
   WAGGLE_ASSERT(wants_trial(now, trial.fetcher) && trial.fetcher_session != trial.wanter_session);
   next_trial_at_ = now + tuning_.retry_after;
@@ -75,9 +81,11 @@ void FetcherJudge::end_probe(TimePoint now, double rate) {
   out_.send(probe.session, CancelMessage{probe.trial.tag, probe.trial.chunk});
   const bool has_room = rate >= tuning_.gain_min * usual_rate_;
   if (probe.session == probe.trial.fetcher_session) {
+    // Half of the gain clears the fetcher, so that noise around one threshold condemns none.
+    const bool is_slow = rate < (1 + tuning_.gain_min) / 2 * usual_rate_;
     // A fetcher that has only paused is not slow.
     if (rate >= tuning_.steady_share * usual_rate_)
-      verdicts_[probe.trial.fetcher] = {!has_room, now + tuning_.verdict_for};
+      verdicts_[probe.trial.fetcher] = {is_slow, now + tuning_.verdict_for};
   } else if (has_room) {
     return start_probe(probe.trial, probe.trial.fetcher_session);
   } else if (probe.received > 0) {

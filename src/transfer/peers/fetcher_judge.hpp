@@ -28,9 +28,16 @@ class FetcherJudge {
   /// @param total  all bytes that this node has received, from peers and origins
   void tick(TimePoint now, std::uint64_t total);
   [[nodiscard]] bool wants_trial(TimePoint now, const NodeId& fetcher) const;
+  /// Judges take turns, or they would share the fetcher's spare capacity and find too little.
+  /// @param rank  this node's place among them
+  [[nodiscard]] bool take_turn(TimePoint now, std::size_t rank);
   void begin(TimePoint now, std::uint64_t total, const Trial& trial);
   /// Returns true if the frame belongs to a trial. `total` includes it.
   bool take_frame(TimePoint now, std::uint64_t total, SessionId session, const BlockFrame& frame);
+  /// See Exchange::awaited_frames.
+  [[nodiscard]] std::size_t awaited_frames(SessionId session) const {
+    return probe_ && probe_->session == session ? probe_->requested - probe_->received : 0;
+  }
   void member_gone(const NodeId& node) { verdicts_.erase(node); }
 
   /// The node that was last found slow, of those that are `is_relevant`.
@@ -67,6 +74,7 @@ class FetcherJudge {
   const SwarmTuning::Judge& tuning_;
   std::map<NodeId, Verdict> verdicts_;
   std::optional<Probe> probe_;
+  std::optional<TimePoint> turn_at_;
   TimePoint sample_began_{}, ticked_{}, next_trial_at_{};
   std::uint64_t total_before_ = 0;
   double usual_rate_ = 0;  ///< of the last sample outside a trial; 0 if unknown

@@ -1,5 +1,7 @@
 // Only the first few wanters by id hold trials, because each takes a part of the fetcher's uplink.
 #include "transfer/peers/fetcher_watch.hpp"
+#include <algorithm>
+#include <tuple>
 
 namespace waggle::transfer {
 
@@ -35,6 +37,10 @@ void FetcherWatch::tick(TimePoint now) {
   if (fetcher == nullptr || !fetcher->counted || fetcher->all || !blob_.has(chunk_) ||
       candidates_.row().rank() >= tuning_.judges_max || !judge_.wants_trial(now, fetcher_))
     return;
+  const std::size_t rank = candidates_.row().rank();
+  const bool follows_fetcher =
+      std::ranges::binary_search(candidates_.row().others().first(rank), fetcher_);
+  if (!judge_.take_turn(now, follows_fetcher ? rank - 1 : rank)) return;
   if (const SwarmPeer* wanter = choose_wanter(now))
     judge_.begin(now, downlink_.received_bytes(),
                  {fetcher_, fetcher->session, wanter->session, blob_.tag(), chunk_});
