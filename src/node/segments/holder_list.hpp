@@ -26,7 +26,9 @@ void append_holder(HolderList& holders, std::uint16_t holder, const ZoneOf& zone
   for (const std::uint16_t other : holders) zones.push_back(zone_of(other));
   const std::uint64_t own = zone_of(holder);
   const auto size_of = [&](std::uint64_t zone) {
-    return static_cast<std::size_t>(std::ranges::count(zones, zone)) + (zone == own ? 1U : 0U);
+    // The newcomer does not count against its zone's only holder.
+    const auto count = static_cast<std::size_t>(std::ranges::count(zones, zone));
+    return count + (zone == own && count > 1 ? 1U : 0U);
   };
   if (size_of(own) > zone_holders_max || holders.size() == HolderList::static_capacity) {
     std::size_t displaced = 0;

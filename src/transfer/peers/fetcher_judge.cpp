@@ -24,11 +24,13 @@ void FetcherJudge::tick(TimePoint now, std::uint64_t total) {
   if (now - sample_began_ < tuning_.sample_time) return;
   if (probe_) return end_probe(now, end_sample(now, total));
   usual_rate_ = end_sample(now, total);
+  // A short dip on a full link is congestion, which a trial would make worse.
+  if (now < full_until_ && usual_rate_ * tuning_.gain_min > full_rate_)
+    next_trial_at_ = now + tuning_.retry_after;
 }
 
 bool FetcherJudge::wants_trial(TimePoint now, const NodeId& fetcher) const {
   if (probe_ || usual_rate_ == 0 || now < next_trial_at_) return false;
-  if (now < full_until_ && usual_rate_ * tuning_.gain_min > full_rate_) return false;
   const Verdict* verdict = find_in(verdicts_, fetcher);
   return verdict == nullptr || verdict->until <= now;
 }
@@ -88,7 +90,7 @@ void FetcherJudge::end_probe(TimePoint now, double rate) {
       verdicts_[probe.trial.fetcher] = {is_slow, now + tuning_.verdict_for};
   } else if (has_room) {
     return start_probe(probe.trial, probe.trial.fetcher_session);
-  } else if (probe.received > 0) {
+  } else {
     full_rate_ = usual_rate_;
     full_until_ = now + tuning_.verdict_for;
   }

@@ -81,9 +81,7 @@ class RelayTimer {
   [[nodiscard]] bool starves_reader(TimePoint now, ChunkIndex chunk) const;
   /// The silence after which no more stripes are expected.
   [[nodiscard]] Duration quiet_time() const {
-    // Wide stripes show a fast link, for which the beat of an unknown rate is far too long.
-    const bool is_bursty = first_wide_ && progress_.time_for(limits::MiB) > Duration();
-    return is_bursty || is_link_shared_ ? patience() : beat() / 5;
+    return first_wide_ || is_link_shared_ ? patience() : beat() / 5;
   }
 
  private:

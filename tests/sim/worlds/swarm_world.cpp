@@ -58,7 +58,8 @@ transfer::ExchangeStats SwarmWorld::stats(NodeIndex node) const {
 }
 
 const SwarmWorld::Traffic& SwarmWorld::traffic(NodeIndex node) const {
-  return nodes_[node]->traffic();
+  static const Traffic of_crashed_node;
+  return nodes_[node] ? nodes_[node]->traffic() : of_crashed_node;
 }
 
 void SwarmWorld::check_invariants() const {

@@ -77,6 +77,8 @@ TEST_SUITE("transfer/fetcher_judge") {
     CHECK(rig.sent<RequestMessage>(2).empty());
     rig.receive_for(5s, 2e6);
     CHECK_FALSE(rig.judge.wants_trial(rig.now, SwarmRig::node(4)));
+    rig.receive_for(1300ms, 1e6);
+    CHECK_FALSE(rig.judge.wants_trial(rig.now, SwarmRig::node(4)));
     rig.receive_for(2s, 1e6);
     CHECK(rig.judge.wants_trial(rig.now, SwarmRig::node(4)));
   }
