@@ -342,7 +342,8 @@ def _(context):
     wait_same_index(cluster.nodes)
     before = store.relay.sent_bytes()
     for node in cluster.nodes:
-        expect(s3(node).read(BACKED, "key", byte_range(7 * MIB, 3 * MIB)) == content[7 * MIB:10 * MIB], f"{node.name}: wrong range")
+        part = s3(node).read(BACKED, "key", byte_range(7 * MIB, 3 * MIB))
+        expect(part == content[7 * MIB:10 * MIB], f"{node.name}: wrong range")
         expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object")
     sent = store.relay.sent_bytes() - before
     expect(sent < MIB, f"the store sent {sent} bytes after the upgrade")
