@@ -8,6 +8,12 @@
 
 namespace waggle::k8s {
 
+/// The request target of a Node. Version 0 lets the API server answer from its cache, as all pods
+/// may start at once.
+[[nodiscard]] inline std::string node_target(const std::string& name) {
+  return "/api/v1/nodes/" + name + "?resourceVersion=0";
+}
+
 /// The label's value, or empty if the Node lacks it. A value that is too long for a zone keeps its
 /// start and ends in a hash of the whole, so that different values stay different.
 /// @param node  the API's JSON. Errors: K8sError::malformed.

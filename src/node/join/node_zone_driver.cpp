@@ -41,12 +41,10 @@ std::string look_up_node_zone(boost::asio::io_context& context, const Config& co
   if (node.empty()) return give_up("kubernetes.node is not set, and the token names no Node");
 
   Result<std::string> zone = make_error_code(boost::system::errc::timed_out);
-  // Version 0 lets the API server answer from its cache, as all pods may start at once.
-  api.async_request("GET", "/api/v1/nodes/" + node + "?resourceVersion=0", {},
-                    [&](const Result<k8s::ApiAnswer>& answer) {
-                      zone = answer ? k8s::zone_of_node(answer->body, label) : answer.error();
-                      context.stop();
-                    });
+  api.async_request("GET", k8s::node_target(node), {}, [&](const Result<k8s::ApiAnswer>& answer) {
+    zone = answer ? k8s::zone_of_node(answer->body, label) : answer.error();
+    context.stop();
+  });
   context.run_for(zone_lookup_time_max);
   context.restart();
   if (!zone) return give_up("cannot read Node " + node + ": " + zone_failure_text(zone.error()));
