@@ -31,6 +31,10 @@ void FetcherJudge::tick(TimePoint now, std::uint64_t total) {
 
 bool FetcherJudge::wants_trial(TimePoint now, const NodeId& fetcher) const {
   if (probe_ || usual_rate_ == 0 || now < next_trial_at_) return false;
+  // Several fetchers also forward each other's stripes, so a full uplink does not show a slow one.
+  if (count_values(out_.sessions().all(),
+                   [now](const Session& session) { return now < session.feeds_until; }) > 1)
+    return false;
   const Verdict* verdict = find_in(verdicts_, fetcher);
   return verdict == nullptr || verdict->until <= now;
 }
