@@ -392,7 +392,6 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
   impl_->leases.member_gone(node);
   impl_->context.paces.member_gone(node);
-  impl_->context.judge.member_gone(node);
   impl_->context.group.member_gone(node);
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(now, node);
   impl_->settle(now);
@@ -486,7 +485,7 @@ void Exchange::end_batch(TimePoint now) {
 
 std::size_t Exchange::awaited_frames(SessionId session) const {
   const Session* found = impl_->context.sessions.find(session);
-  return found == nullptr ? 0 : found->asked_blocks + impl_->context.judge.awaited_frames(session);
+  return found == nullptr ? 0 : found->asked_blocks;
 }
 
 void Exchange::group_opened(TimePoint now) {
@@ -535,9 +534,6 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   impl_->context.paces.add_received(frame.length);
   impl_->context.downlink.received(now, frame.length, true,
                                    swarm->state().readers.are_all_prefetch());
-  if (impl_->context.judge.take_frame(now, impl_->context.downlink.received_bytes(), session,
-                                      frame))
-    return std::nullopt;
   const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);

@@ -9,7 +9,6 @@
 #include "transfer/origin/origin_ledger.hpp"
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/peers/fetcher_judge.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/peer_paces.hpp"
 #include "transfer/precedence/uplink.hpp"
@@ -53,7 +52,6 @@ struct ExchangeContext {
   Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
   Uplink uplink{node.config().tuning.precedence, downlink, out};
   ZoneProbe zone_probe{node.tuning().zones};
-  FetcherJudge judge{out, node.tuning().judge};
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

@@ -117,29 +117,6 @@ TEST_SUITE("scenario/uneven") {
     }
   }
 
-  TEST_CASE("a slow node that asks first does not fetch for the others") {
-    for (const double share : {0.4, 0.1}) {
-      CAPTURE(share);
-      UnevenJob job(4, 1, 0);
-      job.plan.nodes[0].rate *= share;
-      job.plan.nodes[0].start = 0s;
-      job.run();
-      CHECK(job.slowest <= 1.5);
-      CHECK(job.from_origin() <= 1.2);
-    }
-  }
-
-  TEST_CASE("a scarce origin is not mistaken for a slow fetcher") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
-      CAPTURE(seed);
-      UnevenJob job(6, 1, 0, seed);
-      job.plan.origin_rate = UnevenJob::rate / 2;
-      job.plan.nodes[0].start = 400ms;
-      job.run();
-      CHECK(job.result.nodes[0].traffic.from_origin >= UnevenJob::size * 3 / 4);
-    }
-  }
-
   TEST_CASE("a fetcher does not wait for its only peer") {
     UnevenJob job(2, 1, 0);
     job.plan.nodes[0].start = 0s;

@@ -48,7 +48,7 @@ std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
   return missing;
 }
 
-void ClaimDemand::update(TimePoint now, std::uint32_t extents, const std::optional<NodeId>& slow) {
+void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   if (blob_.is_ended() || blob_.is_committed() || is_transient(blob_.key())) return;
   // A WANT that was sent stays current without readers too, while the swarm lingers or the blob is
   // being committed. Otherwise the next node would fetch again what is here.
@@ -66,7 +66,6 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents, const std::option
     state.size = blob_.size();
     state.extents_done = blob_.extents_done();
   }
-  if (slow) state.banned = hop_name(*slow);
   if (const auto banned = bans_.latest(now)) state.banned = hop_name(*banned);
   held_.want(now, state);
 }

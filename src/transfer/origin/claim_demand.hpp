@@ -28,8 +28,7 @@ class ClaimDemand {
   [[nodiscard]] std::uint32_t appetite(TimePoint now, std::uint32_t most) const;
 
   /// Asks for so many extents, and updates the WANT if anything in it has changed.
-  /// @param slow  see FetcherWatch::slow_node
-  void update(TimePoint now, std::uint32_t extents, const std::optional<NodeId>& slow = {});
+  void update(TimePoint now, std::uint32_t extents);
 
  private:
   const BlobState& blob_;

@@ -262,7 +262,6 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   if (blob().size() != message.size) return;
   if (!message.next) return pull_.responses.on_crec(now, session, node, message);
   relay_.relief.note_signer(now, message.signer);
-  relay_.watch.note_signer(message.signer.node_id(), message.chunk);
   if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
   proof_.verifier.link_arrived();
 }
@@ -404,7 +403,6 @@ void Swarm::tick(TimePoint now) {
   }
   relay_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
   origin_.slow_holders.tick(now);
-  if (!state_.readers.are_partial() && !relay_.multicast.is_heard(now)) relay_.watch.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() && state_.readers.has_transient_window())
     state_.progress.restart(now);
@@ -465,7 +463,7 @@ void Swarm::update_demand(TimePoint now) {
   const std::uint32_t extents = appetite(now);
   const bool is_claiming = !blob().is_proven() && (extents > 0 || !state_.held.to_fetch().empty());
   const bool is_admitted = origin_.requests.window().set_claiming(blob().id(), is_claiming);
-  origin_.demand.update(now, is_admitted ? extents : 0, relay_.watch.slow_node(now));
+  origin_.demand.update(now, is_admitted ? extents : 0);
 }
 
 bool Swarm::widen_reach(TimePoint now) {

@@ -40,8 +40,6 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
              context.sessions),
       border(context.node, state.blob, state.candidates, state.peers, state.upstream,
              state.progress, timer, context.zone_probe),
-      watch(context.node, state.blob, state.candidates, state.peers, timer, context.downlink,
-            context.judge),
       sources(state.candidates, state.peers, state.assembler, state.progress, state.relays,
               proof.blame, proof.list, multicast, timer, relief, border,
               context.node.tuning().sources),

@@ -20,7 +20,6 @@
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
-#include "transfer/peers/fetcher_watch.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
@@ -100,7 +99,6 @@ struct RelayLayer {
   RelayTimer timer;
   FeederRelief relief;
   ZoneBorder border;
-  FetcherWatch watch;
   ChunkSources sources;
   RelayTopology topology;
   HeadAttestation head;

@@ -167,23 +167,6 @@ struct SwarmTuning {
     Duration origin_silence_max = std::chrono::seconds(4);
   } zones{};
 
-  /// FetcherJudge and FetcherWatch.
-  struct Judge {
-    /// The usual rate is measured over this time, and a probe ends after it.
-    Duration sample_time = std::chrono::milliseconds(600);
-    /// A probe requests what usually arrives in this time, within these bounds.
-    Duration probe_time = std::chrono::milliseconds(150);
-    std::uint64_t blocks_min = 3, blocks_max = 256, blocks_at_once = 16;
-    /// A link has room if a probe raises the rate by this factor.
-    double gain_min = 1.5;
-    /// There is no verdict if the rate falls below this share during the fetcher's probe.
-    double steady_share = 0.25;
-    Duration retry_after = std::chrono::seconds(2);
-    Duration verdict_for = std::chrono::minutes(10);
-    /// Registrars need two accusers, and the fetcher may be among these.
-    std::size_t judges_max = 4;
-  } judge{};
-
   /// HaveBatcher.
   struct Haves {
     /// HAVEs are collected this long into one message; those of relayed chunks, which all wanters

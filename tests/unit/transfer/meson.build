@@ -25,7 +25,6 @@ unit_programs += {'transfer': {'sources': files(
   'origin/origin_parts_test.cpp',
   'origin/quota_test.cpp',
   'origin/slow_holders_test.cpp',
-  'peers/fetcher_judge_test.cpp',
   'peers/peer_parts_test.cpp',
   'permits/host_permits_test.cpp',
   'permits/leases_test.cpp',
