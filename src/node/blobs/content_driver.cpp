@@ -52,12 +52,13 @@ Downloads::Role role_of(const content::BlobRef& blob, std::string_view origin_id
   return blob.policy.lazy ? Downloads::Role::lazy : Downloads::Role::whole;
 }
 
-/// Removes the file of a provisional swarm that has ended, if one of its chunks failed a check.
+/// Removes the file of a segment whose swarm has ended, if one of its chunks failed a check.
 /// Others may be damaged too, and each would end another swarm. Returns true if it did so.
 bool remove_if_damaged(TimePoint now, Inventory& inventory, const cache::PartialHandle& partial) {
-  if (!partial || !transfer::is_provisional(partial->origin()) || partial->take_dropped().empty())
-    return false;
-  static_cast<void>(inventory.remove(now, partial->digest()));
+  if (!partial || partial->is_in_memory() || partial->take_dropped().empty()) return false;
+  // A complete copy that has arrived meanwhile would be removed too. Readers turn to that one.
+  if (!inventory.size_here(partial->digest()))
+    static_cast<void>(inventory.remove(now, partial->digest()));
   logger(LogModule::cache)
       .warn("a partly cached segment of an object is corrupt on disk; removed it from the cache");
   return true;
@@ -524,6 +525,7 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
       deps_.gate.swarm_ended(ended);
     }
     swarms_.open(*swarm, blob.policy.protocol);
+    if (blob.origin->is_part()) swarms_.set_segment(*swarm);
     deps_.gate.swarm_joined(*swarm, blob, origin_id);
   });
   return swarm;
@@ -565,7 +567,8 @@ void ContentDriver::swarm_committed(SwarmId swarm) {
 }
 
 void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
-  remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
+  if (swarms_.is_segment(swarm))
+    remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
   if (!discard) deps_.gate.swarm_ended(swarm);
   swarms_.close(swarm, discard);
 }
@@ -573,6 +576,7 @@ void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
   deps_.gate.swarm_ended(swarm);
   const bool was_damaged =
+      swarms_.is_segment(swarm) &&
       remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
   if (const auto found = provisional_.find(swarm); found != provisional_.end())
     found->second->failed(was_damaged ? MirrorError::rotten : reader_error_of(error));
@@ -583,7 +587,8 @@ void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
     deps_.fetches.note_wrong_bytes(swarm);
   }
   const FetchFailure upstream = deps_.fetches.failure(swarm);
-  if (swarms_.fail(swarm, {reader_error_of(error), upstream.error, upstream.refused}))
+  const MirrorError reader_error = was_damaged ? MirrorError::rotten : reader_error_of(error);
+  if (swarms_.fail(swarm, {reader_error, upstream.error, upstream.refused}))
     deps_.fetches.swarm_closed(swarm);
 }
 

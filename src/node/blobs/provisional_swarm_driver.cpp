@@ -58,6 +58,12 @@ void ProvisionalSwarm::named(const Digest& digest) {
   deps_.distributor.inventory().expect_kind(digest, kind());
 }
 
+// Damage before the commit does not end the blob. A reader may open the next swarm before the owner
+// has heard of the end, and nobody would then name what that swarm stores.
+void ProvisionalSwarm::failed(const boost::system::error_code& error) {
+  if (error != mirror::MirrorError::rotten || digest_) on_end_(error);
+}
+
 transfer::SwarmStatus ProvisionalSwarm::status() const {
   return deps_.distributor.exchange().status(swarm_).value_or(transfer::SwarmStatus());
 }

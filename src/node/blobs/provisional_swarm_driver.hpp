@@ -41,7 +41,7 @@ class ProvisionalSwarm final : public content::ProvisionalBlob {
   void committed() {
     if (digest_) on_end_(*digest_);
   }
-  void failed(const boost::system::error_code& error) { on_end_(error); }
+  void failed(const boost::system::error_code& error);
 
  private:
   [[nodiscard]] transfer::SwarmStatus status() const;

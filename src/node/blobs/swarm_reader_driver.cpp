@@ -271,13 +271,31 @@ content::Async<content::BodyPart> SwarmReader::serve_file(std::uint64_t bytes,
     if (result.error() == MirrorError::canceled) co_return result.error();
     is_busy_ = false;
     if (result.error() == MirrorError::timeout) co_return result.error();
-    if (!result) fail({MirrorError::not_stored, {}, {}});
+    if (!result) file_failed(result.error());
   }
   if (failure_) co_return failure_->error;
   cursor_.note_served();
   if (local_hit_) deps_.metrics.add_bytes(*local_hit_, ops::ByteSource::local, bytes);
   if (copy_) co_return content::BodyPart::of(*copy_);
   co_return content::BodyPart{bytes, located_->fd(), offset};
+}
+
+// The swarm still counts the dropped chunk as present, so the next reader must not find it running.
+void SwarmReader::file_failed(const boost::system::error_code& error) {
+  const bool is_dropped =
+      error == cache::CacheError::corrupt || error == cache::CacheError::not_held;
+  MirrorError failure = MirrorError::not_stored;
+  if (is_dropped && is_segment_ && !located_->is_in_memory()) {
+    deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
+      const auto status = exchange.status(swarm_);
+      if (status && status->proven) return;  // its commit has begun, and checks the file itself
+      failure = MirrorError::rotten;
+      // As if the proof had come to the unreadable chunk first.
+      exchange.link_hashed(now, swarm_, located_->layout().chunk_at(cursor_.offset()), std::nullopt,
+                           std::nullopt);
+    });
+  }
+  fail({failure, {}, {}});
 }
 
 }  // namespace waggle::node

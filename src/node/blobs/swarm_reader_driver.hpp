@@ -68,6 +68,8 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   void hold_partial();
   /// Gives out so many bytes at the cursor.
   content::Async<content::BodyPart> serve_file(std::uint64_t bytes, content::Deadline deadline);
+  /// Fails this reader, and also the swarm if `error` shows that a segment's file is damaged.
+  void file_failed(const boost::system::error_code& error);
 
   Deps deps_;
   ReadActivity::Reading reading_;

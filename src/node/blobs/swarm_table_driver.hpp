@@ -61,6 +61,12 @@ class SwarmTable {
   }
   /// @pre find(swarm)
   [[nodiscard]] content::Protocol protocol_of(SwarmId swarm) const;
+  /// The swarm's blob is a part of an object, and so is cheap to fetch again.
+  void set_segment(SwarmId swarm) { swarms_[swarm].is_segment = true; }
+  [[nodiscard]] bool is_segment(SwarmId swarm) const {
+    const auto entry = swarms_.find(swarm);
+    return entry != swarms_.end() && entry->second.is_segment;
+  }
 
   // Events of the exchange. SwarmProgress describes their effects.
   void set_size(SwarmId swarm, std::uint64_t size);
@@ -87,6 +93,7 @@ class SwarmTable {
     content::TailGuard tail_guard;
     std::set<ReaderId> readers;
     content::Protocol protocol = content::Protocol::oci;
+    bool is_segment = false;
     bool is_closed = false;
   };
   /// Calls `action` with the listener later, unless the reader has been removed by then.

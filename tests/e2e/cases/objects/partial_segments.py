@@ -3,6 +3,7 @@
 import os
 import pathlib
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.cases import case, expect, expect_equal
 from harness.datasets.mock_aws import MockAws
@@ -115,6 +116,49 @@ def _(context):
     read_whole(node.start().wait_ready(), "key", content)
     wait_cached(node, len(content))
     wait_for(lambda: "corrupt on disk" in node.log(), 20, "the damage is logged")
+
+
+def read_damaged(context, first, end, reader_count=1, node_count=1):
+    """Damages the end of a cached range. Several objects, because the order of events differs from read to read."""
+    store = MockAws(context.scratch)
+    node, *peers = store.start_nodes(context, node_count)
+    objects = {key: store.put(key, os.urandom(SEGMENT + MIB)) for key in "abcd"}
+    size = sum(map(len, objects.values()))
+    for peer in peers:
+        for key, content in objects.items():
+            read_whole(peer, key, content)
+        wait_cached(peer, size)
+    wait_same_index([node, *peers])
+    for key, content in objects.items():
+        read_range(node, key, content, first, end - first)
+    node.stop()
+    expect_equal(len(partial_files(node)), len(objects), "partial files")
+    for path in partial_files(node):
+        with path.open("r+b") as file:
+            file.seek(end - MIB)
+            file.write(bytes(MIB))
+    wait_same_index([node.start().wait_ready(), *peers])
+    with ThreadPoolExecutor(reader_count) as pool:
+        for key, content in objects.items():
+            for read in [pool.submit(read_whole, node, key, content) for _ in range(reader_count)]:
+                read.result()
+    wait_cached(node, size)
+    wait_partials(node, 0)
+
+
+@case("damage is repaired when a reader finds it after the last chunk has arrived")
+def _(context):
+    read_damaged(context, 2 * MIB, SEGMENT)
+
+
+@case("damage is repaired while several clients read the segment")
+def _(context):
+    read_damaged(context, 0, 4 * MIB, reader_count=3)
+
+
+@case("damage is repaired in a partial copy of a peer's segment")
+def _(context):
+    read_damaged(context, 0, 4 * MIB, node_count=2)
 
 
 @case("a partial segment is completed after the store has dropped connections for a while")
