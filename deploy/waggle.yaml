@@ -29,6 +29,7 @@ cluster:
 transfer:
   max_upload: 0                 # bytes per second to peers, 0 = no limit
   max_download: 0               # bytes per second from peers and upstream, 0 = no limit
+  link_rate: 0                  # bytes per second of this node's link, 0 = measured with a short test
   threads: 0                    # workers for hashing and disk, at most 256; 0 = one per usable CPU, 2 to 32
   max_memory: 0                 # for the buffers of transfers, at least 384MiB; 0 = 96MiB per worker, within a quarter of the memory
   connections_per_peer: 8       # the most TCP connections to one node, up to 32; more than one only while that is faster

@@ -123,6 +123,11 @@ void print_status(const nlohmann::ordered_json& status) {
     rows.push_back({"zone", fmt::format("{}, {} from other zones", zone.empty() ? "not set" : zone,
                                         format_bytes(crossed))});
   }
+  if (status.value("link_slow", false)) {
+    rows.push_back(
+        {"link", fmt::format("{}/s, slower than other nodes: they fetch and relay instead",
+                             format_bytes(number(status.at("link_rate"))))});
+  }
   for (const auto& key : status.value("keys", nlohmann::ordered_json::array())) {
     rows.push_back({"key", key_line(key)});
   }

@@ -52,6 +52,7 @@ class KeyBinder {
   void add_transfer(Config::Transfer& transfer) {
     add("transfer.max_upload", rate(transfer.max_upload));
     add("transfer.max_download", rate(transfer.max_download));
+    add("transfer.link_rate", rate(transfer.link_rate));
     add("transfer.threads", count(transfer.threads));
     add("transfer.max_memory", size(transfer.max_memory));
     add("transfer.connections_per_peer", count(transfer.connections_per_peer));

@@ -85,6 +85,7 @@ struct Config {
   struct Transfer {
     std::uint64_t max_upload = 0;
     std::uint64_t max_download = 0;
+    std::uint64_t link_rate = 0;
     std::uint64_t threads = 0;
     std::uint64_t max_memory = 0;
     std::uint64_t connections_per_peer = 8;

@@ -74,6 +74,8 @@ void validate_numbers(ConfigResult& result) {
     if (rate != 0 && rate < rate_min)
       result.fail(key, "must be 0 (no limit) or at least 64KiB per second");
   }
+  if (config.transfer.link_rate != 0 && config.transfer.link_rate < rate_min)
+    result.fail("transfer.link_rate", "must be 0 (measured) or at least 64KiB per second");
   if (config.transfer.dscp > 63) result.fail("transfer.dscp", "must be a DSCP value from 0 to 63");
   if (config.transfer.mesh_members > limits::sessions_max / 2)
     result.fail("transfer.mesh_members", "must be 0 to 128: a node has 256 sessions at most");

@@ -135,6 +135,11 @@ void Daemon::open_core(std::chrono::steady_clock::time_point started, const Clus
   config.exchange.incarnation = run.incarnation;
   config.exchange.seed = mix_seed(config.gossip.seed);
   config.exchange.hash_lanes = sha256_lanes();
+  // Nodes on one machine have no link between them. A test would only measure its load.
+  constexpr std::uint64_t loopback_rate = 16 * limits::GiB;
+  if (config.exchange.link_rate == 0 &&
+      std::ranges::all_of(config.gossip.advertise, &Endpoint::is_loopback))
+    config.exchange.link_rate = loopback_rate;
   config.exchange.tuning = transfer::Tuning::for_memory(
       transfer::MemoryScale(transfer_memory_bytes(config_.config.transfer)));
   CoreLoop::Outputs outputs;

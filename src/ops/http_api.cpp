@@ -165,6 +165,8 @@ Json to_json(const StatusInfo& status) {
       {"listeners", status.listeners},
       {"bytes", bytes},
       {"cross_zone_bytes", status.cross_zone_bytes},
+      {"link_rate", status.link_rate},
+      {"link_slow", status.link_slow},
       {"hides_names", status.hides_names},
       {"paused", status.paused},
       {"pause_seconds_left", value_or_null(status.pause_seconds_left)}};

@@ -104,6 +104,8 @@ struct StatusInfo {
   std::optional<double> pause_seconds_left{};
   bool hides_names = false;  ///< see Redaction
   std::uint64_t cross_zone_bytes = 0;
+  std::uint64_t link_rate = 0;  ///< [bytes/s]; 0: unknown
+  bool link_slow = false;
 };
 
 struct BackedBucketInfo {

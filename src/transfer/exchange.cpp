@@ -64,6 +64,7 @@ struct Exchange::Impl {
   void settle_soon(TimePoint now, const Swarm* swarm);
   bool drain_claims(TimePoint now);
   void drop_banned(TimePoint now);
+  void update_waves(TimePoint now);
   void retire(const Swarm& swarm);
   /// Closes the oldest swarms without readers, so that one more swarm fits.
   void close_idle_swarms(TimePoint now);
@@ -114,12 +115,23 @@ void Exchange::Impl::settle_woken(TimePoint now) {
   if (const auto drains = context.sessions.relay_drains();
       std::exchange(relay_drains, drains) != drains)
     static_cast<void>(swarms.wake_all());
+  update_waves(now);
   drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
     swarms.settle(now, [this](const Swarm& swarm) { retire(swarm); });
     segments.settle(now);
   } while (drain_claims(now) || context.bans.has_unapplied());
+}
+
+void Exchange::Impl::update_waves(TimePoint now) {
+  if (const auto due = context.waves.deadline(); due && *due <= now) {
+    NodeActivity activity;
+    for (const auto& [id, swarm] : swarms.all()) swarm->report(activity);
+    context.waves.update(now, activity);
+  }
+  if (!context.board.take_changed()) return;
+  for (const auto& [id, swarm] : swarms.wake_all()) swarm->members_changed();
 }
 
 // The next input must find neither a swarm that has ended nor a ban that is not applied.
@@ -161,6 +173,7 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
 void Exchange::Impl::drop_banned(TimePoint now) {
   const std::vector<NodeId> banned = context.bans.take_unapplied();
   for (const NodeId& node : banned) {
+    context.board.member_gone(node);
     claims.member_gone(now, node);  // as registrar: what it claims or says it has counts no more
     for (const auto& [id, swarm] : swarms.wake_all()) swarm->node_banned(now, node);
     for (const auto& [id, session] : context.sessions.all()) {
@@ -294,6 +307,7 @@ void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::ui
                           bool lazy, std::uint64_t end, bool is_ahead) {
   if (Swarm* found = impl_->swarms.wake(swarm))
     found->add_reader(now, reader, offset, lazy, end, is_ahead);
+  impl_->context.waves.wake(now);
   impl_->settle_woken(now);
 }
 
@@ -352,6 +366,7 @@ content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
   impl_->context.paces.set_limits(upload, download);
+  impl_->context.waves.set_limits(upload, download);
 }
 
 void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {
@@ -379,6 +394,8 @@ void Exchange::close_unread(TimePoint now, const Digest& digest) {
 }
 
 void Exchange::members_changed(TimePoint now) {
+  impl_->context.board.members_changed();
+  impl_->context.waves.wake(now);
   impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->members_changed();
   impl_->session_keeper.members_changed(now, impl_->members());
@@ -392,6 +409,7 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
   impl_->leases.member_gone(node);
   impl_->context.paces.member_gone(node);
+  impl_->context.board.member_gone(node);
   impl_->context.group.member_gone(node);
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(now, node);
   impl_->settle(now);
@@ -400,7 +418,9 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
 void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload) {
   if (impl_->context.bans.is_refused(now, from)) return;
   const bool is_banned = impl_->context.bans.is_banned(now, from);
-  if (const auto pace = PaceMessage::decode(payload)) {
+  if (const auto status = NodeStatus::decode(now, payload)) {
+    if (!is_banned) impl_->context.waves.heard(now, from, *status);
+  } else if (const auto pace = PaceMessage::decode(payload)) {
     if (is_banned) return;
     impl_->context.paces.handle(now, from, *pace);
     for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->pace_heard(now);
@@ -436,6 +456,7 @@ void Exchange::handle_timeout(TimePoint now) {
 
 void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide) {
   impl_->context.sessions.add(now, session, peer, is_wide);
+  impl_->context.board.tell(now, peer);
   impl_->context.sessions.find(session)->is_far = impl_->context.node.is_far(peer);
   for (const auto& [id, swarm] : impl_->swarms.wake_all())
     swarm->session_opened(now, session, peer);
@@ -526,6 +547,12 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   Session* entry = impl_->context.sessions.find(session);
   if (entry == nullptr) return std::nullopt;
   entry->last_used = now;
+  impl_->context.waves.received(now, frame.length);
+  if (frame.tag == link_test_tag) {
+    if (!impl_->context.node.view().is_paused(now))
+      impl_->context.waves.test().handle(now, session, frame);
+    return std::nullopt;
+  }
   if (!frame.relayed) entry->answered_at = now;
   if (entry->is_far) impl_->context.out.stats().cross_zone_bytes += frame.length;
   impl_->context.zone_probe.received(frame.length);
@@ -545,9 +572,15 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   return place;
 }
 
-void Exchange::block_sent(TimePoint now, SessionId session) {
-  SessionTable& sessions = impl_->context.sessions;
-  if (Session* found = sessions.find(session)) sessions.block_sent(now, *found);
+void Exchange::block_sent(TimePoint now, SessionId session, std::uint32_t length) {
+  Session* found = impl_->context.sessions.find(session);
+  if (found == nullptr) return;
+  impl_->context.sessions.block_sent(now, *found);
+  impl_->context.waves.sent(now, found->peer, length);
+}
+
+void Exchange::packets_counted(SessionId session, const PacketCounts& counts) {
+  impl_->context.waves.test().packets_counted(session, counts);
 }
 
 void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length) {
@@ -557,6 +590,7 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   if (session == group_session) impl_->context.group.sent(now);
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
+  impl_->context.waves.sent(now, found->peer, length);
   if (session != group_session || !was_full || !found->has_relay_room()) return;
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->resume_relays(now);
 }
@@ -623,6 +657,11 @@ void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
 
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind) {
   Swarm* found = impl_->wake(fetch);
+  const SwarmFetch* running =
+      found == nullptr ? nullptr : found->state().fetches.find_running(fetch);
+  // Bytes that have waited in the socket say nothing about the link's present rate.
+  if (running != nullptr && !is_behind)
+    impl_->context.waves.received(now, bytes - std::min(bytes, running->received));
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
   impl_->segments.received(now, fetch, bytes, is_behind);
   impl_->settle(now);
@@ -724,6 +763,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   take(impl_->swarms.poll_timeout());
   take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
+  take(impl_->context.waves.deadline());
   return next;
 }
 
@@ -754,6 +794,8 @@ ExchangeStats Exchange::stats() const {
   stats.swarms = impl_->swarms.all().size();
   stats.bans = impl_->context.bans.scores().bans();
   stats.claims = impl_->claims.stats();
+  stats.link_rate = impl_->context.board.own().rate;
+  stats.is_slow = impl_->context.board.own().is_slow;
   return stats;
 }
 

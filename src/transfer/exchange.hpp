@@ -14,6 +14,7 @@
 #include "base/time.hpp"
 #include "content/origin_pace.hpp"
 #include "transfer/claims/claims.hpp"
+#include "transfer/io/send_sample.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/tuning.hpp"
 
@@ -51,6 +52,8 @@ class ClusterView {
   [[nodiscard]] virtual bool takes_whole_chunks(const NodeId&) const { return true; }
   /// False for a member of release 0.4.0 or earlier, to which every wanter wants the whole blob.
   [[nodiscard]] virtual bool knows_ranges(const NodeId&) const { return true; }
+  /// True while an operator has paused this node.
+  [[nodiscard]] virtual bool is_paused(TimePoint) const { return false; }
   /// False if swarms of this origin are told that the complete blob is not here.
   [[nodiscard]] virtual bool offers(TimePoint, const Digest&, std::string_view /*origin*/) const {
     return true;
@@ -72,6 +75,8 @@ struct ExchangeConfig {
   bool upstream_allowed = true;  ///< false: peers or nothing, no claims
   bool relays = true;  ///< passes on fresh chunks as they come; false: verified ones, on request
   bool zones_use_origin = false;  ///< `transfer.cross_zone: origin`
+  bool sends_status = false;      ///< false: no waves and no link tests
+  std::uint64_t link_rate = 0;    ///< [bytes/s]; 0: measured by a LinkTest
   /// In a cluster of up to so many members all keep a session with each other (decision D-183).
   std::size_t mesh_members = 0;
   bool reports_sent_blocks = false;  ///< the driver calls block_sent: then a peer with
@@ -96,6 +101,8 @@ struct BlockFrame {
   std::uint32_t length = 0;
   bool relayed = false;
 };
+/// Names no swarm. The driver fills a SendBlock with this tag with zeros.
+inline constexpr SwarmTag link_test_tag{};
 /// Where a chunk's bytes are gathered: sources are sessions, relay_source and fetch_source.
 struct BlockBuffer {
   SwarmId swarm{};
@@ -332,6 +339,8 @@ struct ExchangeStats {
   std::uint64_t relay_failures = 0;  ///< such chunks that were wrong
   std::uint64_t hedges_peer = 0, hedges_upstream = 0;  ///< second requests for overdue data
   std::uint64_t cross_zone_bytes = 0;  ///< payload from other zones, with duplicates
+  std::uint64_t link_rate = 0;         ///< see NodeStatus
+  bool is_slow = false;
   Claims::Stats claims;
 };
 struct SwarmStatus {
@@ -449,7 +458,9 @@ class Exchange {
   /// A SendBlock of this session has left for the socket (or was dropped). Only with
   /// config.reports_sent_blocks. These two only count; only after a frame of group_session may
   /// there be outputs to poll.
-  void block_sent(TimePoint now, SessionId session);
+  void block_sent(TimePoint now, SessionId session, std::uint32_t length = 0);
+  /// Due before a frame with link_test_tag, if the driver knows the counts.
+  void packets_counted(SessionId session, const PacketCounts& counts);
   /// As block_sent, for a relayed one, always.
   void relay_sent(TimePoint now, SessionId session, std::uint32_t length);
   /// Whether bytes from upstream should wait, because relayed ones that wait for their sockets are

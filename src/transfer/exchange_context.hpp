@@ -17,6 +17,7 @@
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/tainted.hpp"
+#include "transfer/waves/wave_keeper.hpp"
 #include "transfer/zones/zone_probe.hpp"
 
 #include <algorithm>
@@ -52,6 +53,8 @@ struct ExchangeContext {
   Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
   Uplink uplink{node.config().tuning.precedence, downlink, out};
   ZoneProbe zone_probe{node.tuning().zones};
+  StatusBoard board{node, out};
+  WaveKeeper waves{node, board, out};
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

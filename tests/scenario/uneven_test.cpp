@@ -1,4 +1,4 @@
-// Whole downloads in clusters with zones or a slow node.
+// Whole downloads in clusters with zones, slow nodes or late nodes.
 #include "sim/jobs/job_run.hpp"
 #include "sim/simulator.hpp"
 
@@ -29,6 +29,28 @@ struct UnevenJob {
           {.zone = i % zones, .rate = rate, .is_holder = i < holders, .start = 500ms});
       if (i >= holders) plan.nodes.back().ranges = {{0, size}};
     }
+  }
+
+  /// Replaces the blob with files, of which each reader takes several at a time.
+  void cut_into(std::uint64_t files, std::size_t at_once) {
+    plan.has_files = true;
+    plan.ranges_at_once = at_once;
+    for (sim::JobNode& node : plan.nodes) {
+      node.ranges.clear();
+      for (std::uint64_t i = 0; i < files && !node.is_holder; ++i)
+        node.ranges.push_back({size * i / files, size * (i + 1) / files});
+    }
+  }
+  /// The last node gets this share of the rate, and asks first.
+  sim::JobNode& slow_first(double share) {
+    sim::JobNode& node = plan.nodes.back();
+    node.rate *= share;
+    node.start = 0s;
+    return node;
+  }
+  void spread_starts(Duration gap) {
+    for (std::size_t i = 0; i < plan.nodes.size(); ++i)
+      plan.nodes[i].start = static_cast<int>(i) * gap;
   }
 
   /// Requires every live reader to finish.
@@ -114,6 +136,124 @@ TEST_SUITE("scenario/uneven") {
       job.run();
       CHECK(job.result.crossing_bytes == 0);
       CHECK(job.from_origin() <= 3.15 - static_cast<double>(holders));
+    }
+  }
+
+  TEST_CASE("a slow node that asks first does not set the pace") {
+    for (const double share : {0.4, 0.1}) {
+      for (const std::size_t holders : {0U, 1U}) {
+        CAPTURE(share);
+        CAPTURE(holders);
+        UnevenJob job(4, 1, holders);
+        job.cut_into(9, 8);
+        job.slow_first(share);
+        job.run();
+        CHECK(job.slowest <= 1.2);
+        CHECK(job.from_origin() <= 1.2 - static_cast<double>(holders));
+        CHECK(to_seconds(*job.result.nodes[3].time) <=
+              1.2 * UnevenJob::size / (share * UnevenJob::rate));
+      }
+    }
+  }
+
+  TEST_CASE("nor does one whose link has slowed down since its test") {
+    UnevenJob job(5, 1, 0);
+    job.cut_into(12, 3);
+    job.slow_first(0.4);
+    job.plan.slows_at_start = true;
+    job.run();
+    CHECK(job.slowest <= 1.5);
+    CHECK(job.from_origin() <= 1.2);
+  }
+
+  TEST_CASE("nor does a slow holder, if there is an origin") {
+    UnevenJob job(4, 1, 1);
+    job.plan.nodes[0].rate *= 0.4;
+    job.run();
+    CHECK(job.slowest <= 1.35);
+  }
+
+  TEST_CASE("a slow node goes on fetching if the faster ones have no credential") {
+    UnevenJob job(3, 1, 0);
+    job.slow_first(0.4);
+    job.plan.nodes[0].is_keyless = job.plan.nodes[1].is_keyless = true;
+    job.run();
+    CHECK(job.slowest <= 1.35 / 0.4);
+  }
+
+  TEST_CASE("a scarce origin makes no node slow") {
+    UnevenJob job(5, 1, 0);
+    job.plan.origin_rate = UnevenJob::rate / 4;
+    job.run();
+    for (const sim::JobNodeResult& node : job.result.nodes) {
+      CHECK(!node.stats.is_slow);
+      CHECK(static_cast<double>(node.stats.link_rate) ==
+            doctest::Approx(UnevenJob::rate).epsilon(0.25));
+    }
+    CHECK(job.slowest <= 4 * 1.1);
+    CHECK(job.from_origin() <= 1.02);
+  }
+
+  TEST_CASE("a slow node that states a high rate is not given the fetch") {
+    UnevenJob job(6, 1, 0);
+    sim::JobNode& liar = job.slow_first(0.1);
+    liar.start = 700ms;
+    liar.stated_rate = 100 * limits::GiB;
+    job.run();
+    for (const sim::JobNodeResult& node : job.result.nodes) CHECK(!node.stats.is_slow);
+    CHECK(job.slowest <= 1.5);
+  }
+
+  TEST_CASE("a node that states a low rate delays no other") {
+    UnevenJob job(5, 1, 0);
+    job.slow_first(0.99).stated_rate = 64 * limits::KiB;
+    job.run();
+    CHECK(job.slowest <= 1.2);
+  }
+
+  TEST_CASE("nobody waits for late nodes") {
+    for (const std::uint64_t files : {1U, 12U}) {
+      for (const std::size_t holders : {0U, 1U}) {
+        CAPTURE(files);
+        CAPTURE(holders);
+        UnevenJob job(6, 1, holders);
+        job.cut_into(files, 3);
+        job.spread_starts(2500ms);
+        job.run();
+        CHECK(job.slowest <= 1.2);
+      }
+    }
+  }
+
+  TEST_CASE("nor for a late crowd") {
+    UnevenJob job(16, 1, 0);
+    for (sim::JobNode& node : job.plan.nodes) node.start = 6s;
+    job.plan.nodes[0].start = 0s;
+    job.run();
+    CHECK(job.slowest <= 1.35);
+  }
+
+  TEST_CASE("a late node joins the relay when it has caught up") {
+    UnevenJob job(3, 1, 0);
+    job.plan.origin_rate = UnevenJob::rate / 2;
+    job.plan.nodes[2].start = 4s;
+    job.run();
+    CHECK(job.result.nodes[2].stats.relayed_bytes >= UnevenJob::size / 2);
+  }
+
+  TEST_CASE("late nodes pass one ahead that dies, sends wrong bytes or has slowed down") {
+    for (const int trouble : {0, 1, 2}) {
+      CAPTURE(trouble);
+      UnevenJob job(5, 1, 0);
+      job.spread_starts(2s);
+      job.plan.slows_at_start = true;
+      sim::JobNode& second = job.plan.nodes[1];
+      if (trouble == 0) second.crashes_at = 7s;
+      second.is_corrupt = trouble == 1;
+      second.rate *= trouble == 2 ? 0.1 : 0.99;
+      job.run();
+      CHECK(job.slowest <= 1.5);
+      CHECK(job.from_origin() <= 1.2);
     }
   }
 

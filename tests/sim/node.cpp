@@ -45,6 +45,9 @@ node::DistributorConfig make_config(const Simulator& sim, NodeIndex index, Disk&
   config.gossip.seed = mix_seed(sim.config().seed * 1000 + index);
   config.exchange.incarnation = disk.incarnation;
   config.exchange.seed = mix_seed(config.gossip.seed);
+  config.exchange.sends_status = true;
+  config.exchange.link_rate =
+      125'000'000;  // its links do not push back, so a test would tell nothing
   config.exchange.hash_lanes = index % 2 == 0 ? 1 : sha256_lanes_max;  // processors differ
   config.exchange.in_flight_per_host = sim.config().in_flight_per_host;
   config.inventory.quota_bytes = sim.config().cache_quota_bytes;

@@ -167,6 +167,9 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
     if (gossip::is_live(member.state)) ++status.protocol_versions[version_text(member)];
   }
   status.cross_zone_bytes = distributor.cross_zone_bytes();
+  const transfer::ExchangeStats exchange = distributor.exchange().stats();
+  status.link_rate = exchange.link_rate;
+  status.link_slow = exchange.is_slow;
   status.index_digests = stats.index_digests;
   status.index_facts = stats.index_facts;
   status.index_root = gossip.index_root();

@@ -138,6 +138,13 @@ void TransferLinks::execute(transfer::SendControl& send) {
 }
 
 void TransferLinks::execute(const transfer::SendBlock& send) {
+  if (send.tag == transfer::link_test_tag) {
+    const auto zeros = [](std::size_t, MutableByteView out) -> Result<ByteView> {
+      std::ranges::fill(out, std::byte{0});
+      return ByteView(out);
+    };
+    return tcp_->send_payload(send.session, payload_header_of(send), zeros, false);
+  }
   if (send.swarm || send.source) return send_block(send);
   // A block of a complete blob is sent only after its chunk has been checked on disk.
   if (last_check_ && last_check_->digest == send.digest && last_check_->chunk == send.chunk) {
@@ -293,6 +300,8 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
   const transfer::BlockFrame frame = frame_of(header);
   bool is_wanted = false;
   core_.input([&](TimePoint at, transfer::Exchange& exchange) {
+    if (frame.tag == transfer::link_test_tag)
+      exchange.packets_counted(session, tcp_->packet_counts(session));
     const auto buffer = exchange.block_received(at, session, frame);
     is_wanted = buffer.has_value();
     if (!is_wanted) return;
@@ -329,7 +338,7 @@ void TransferLinks::receive_multicast(const NodeId& sender, const transfer::Payl
 void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeader& header) {
   // On a session these inputs only update counters and produce no command, so no pump follows.
   transfer::Exchange& exchange = core_.distributor().exchange();
-  if (!header.relayed) return exchange.block_sent(core_.now(), session);
+  if (!header.relayed) return exchange.block_sent(core_.now(), session, header.length);
   exchange.relay_sent(core_.now(), session, header.length);
   content_.relay_moved();
 }

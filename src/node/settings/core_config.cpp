@@ -50,6 +50,8 @@ DistributorConfig core_config(const Config& config, std::uint64_t disk_total_byt
   core.exchange.cluster_name = config.cluster.name;
   core.exchange.upstream_allowed = config.mirror.on_miss == "fetch";
   core.exchange.reports_sent_blocks = true;
+  core.exchange.sends_status = true;
+  core.exchange.link_rate = config.transfer.link_rate;
   core.exchange.relays = config.transfer.relay;
   core.exchange.zones_use_origin = config.transfer.cross_zone == "origin";
   core.exchange.mesh_members = config.transfer.mesh_members;

@@ -14,6 +14,11 @@ namespace waggle::transfer {
   return connections > 4 ? connections - 1 : connections;
 }
 
+/// The totals of one TCP connection.
+struct PacketCounts {
+  std::uint64_t sent = 0, resent = 0;
+};
+
 struct SendSample {
   std::uint64_t bytes = 0;      ///< acknowledged by the peer
   Duration busy{};              ///< with unacknowledged data; the mean of its connections

@@ -272,6 +272,13 @@ std::optional<Endpoint> SessionHandle::local() const {
   return endpoint_of(*address.get());
 }
 
+PacketCounts SessionHandle::packet_counts() const {
+  const auto socket = connections_.empty() ? nullptr : connections_.front().socket.lock();
+  if (!socket) return {};
+  const KernelTcpInfo info = tcp_info_of(socket->get());
+  return {info.bytes_acked / std::max(1U, info.snd_mss), info.total_retrans};
+}
+
 SendSample SessionHandle::sample() {
   SendSample sample{.is_backlogged = queued_bytes() >= limits::wide_frame_bytes_max &&
                                      shared_->config.upload->step() == SIZE_MAX,

@@ -116,6 +116,8 @@ class SessionHandle {
   void connection_ended(ConnectionId id);
   /// Measures what was sent since the last call, and adds it to sent().
   SendSample sample();
+  /// Of the first connection.
+  [[nodiscard]] PacketCounts packet_counts() const;
   [[nodiscard]] const SendSample& sent() const { return sent_; }
   [[nodiscard]] SessionPath& path() { return path_; }
   [[nodiscard]] const SessionPath& path() const { return path_; }

@@ -913,6 +913,11 @@ bool TcpDriver::is_wide(SessionId session) const {
   return found != nullptr && found->is_wide();
 }
 
+PacketCounts TcpDriver::packet_counts(SessionId id) const {
+  const auto* session = core_->find(id);
+  return session != nullptr ? session->packet_counts() : PacketCounts();
+}
+
 SendSample TcpDriver::sent_to(const NodeId& peer) const {
   const auto session = core_->session_with(peer);
   return session ? session->sent() : SendSample();

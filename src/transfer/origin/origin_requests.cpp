@@ -284,7 +284,9 @@ bool OriginRequests::holds_leases(const SwarmFetch& fetch) const {
 
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
   const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.relay_gap_max;
-  if (awaits_peers(now) || relays_.is_flowing(now, ChunkIndex{run.first}, gap)) return std::nullopt;
+  if (awaits_peers(now) || sources_.is_named_by_faster(ChunkIndex{run.first}) ||
+      relays_.is_flowing(now, ChunkIndex{run.first}, gap))
+    return std::nullopt;
   return leases_.acquire(now, leased_blob(), run, is_among_slices());
 }
 

@@ -76,7 +76,11 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
   const bool has_source = peer_has || sources_.do_holders_serve(now);
   const bool is_segment = readers_.read_ahead() == ReadAhead::none;
   if ((has_source || (is_segment && !reader.lazy)) && sources_.is_behind_others(now))
-    return readers_.patience() * (is_segment ? tuning_.queued_segment_factor : 2);
+    return readers_.patience() * (is_segment || (sources_.is_link_full() && sources_.is_node_slow())
+                                      ? tuning_.queued_segment_factor
+                                      : 2);
+  // The nodes ahead see stripes arrive, and a follower only whole chunks.
+  if (sources_.is_link_full() && !reader.lazy) return 2 * readers_.patience();
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
     return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&
@@ -145,7 +149,8 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
   if (!reader.lazy && reader.bypass_chunks == 0 && blob_.have().count() == 0 &&
       std::ranges::any_of(fetches_.all(), is_bypass))
     return;
-  const bool continues = reader.bypass_chunks > 0 && !sources_.any_peer_has(now, *chunk) &&
+  const bool continues = reader.bypass_chunks > 0 && !sources_.is_link_full() &&
+                         !sources_.any_peer_has(now, *chunk) &&
                          now - progress_.last_from_peer() >= readers_.patience();
   const bool is_hedge = is_overdue && fetches_.covers(first);
   if (!continues && !is_hedge && now - reader.waiting_since < patience_of(now, reader, *chunk))

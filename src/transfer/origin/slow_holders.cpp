@@ -63,6 +63,21 @@ std::optional<double> SlowHolders::holder_rate(TimePoint now) const {
   return std::min(measured, rate.value_or(measured));
 }
 
+// What a slow holder says about the origin was limited by its own link.
+bool SlowHolders::are_links_slow(std::uint64_t bytes) const {
+  if (!has_choice()) return false;
+  const StatusBoard& board = candidates_.board();
+  double rate = 0;
+  for (const NodeId& holder : candidates_.holders()) {
+    if (board.order_by_rate(board.of(holder)) != WaveOrder::later) return false;
+    rate += static_cast<double>(board.of(holder).rate);
+  }
+  const bool is_long = sources_.are_holders_slow() ||
+                       static_cast<double>(bytes) > rate * to_seconds(2 * tuning_.assumed.latency);
+  return is_long &&
+         1.5 * rate <= std::min(static_cast<double>(board.own().rate), tuning_.origin_rate_max);
+}
+
 bool SlowHolders::judge(TimePoint now) {
   const std::uint64_t bytes = blob_.is_file_open() ? readers_.missing_bytes() : 0;
   if (bytes == 0) return false;
@@ -79,10 +94,13 @@ bool SlowHolders::judge(TimePoint now) {
       was_slow ? origin.rate * static_cast<double>(std::max<std::size_t>(1, requests_.open_count()))
                : std::min(origin.rate, tuning_.origin_rate_max) / static_cast<double>(wanters);
   origin.rate = std::min(origin.rate, paces_.own_limit());
+  if (const NodeStatus& own = candidates_.board().own(); own.is_slow)
+    origin.rate = std::min(origin.rate, static_cast<double>(own.rate));
   const Duration from_origin =
       origin.latency + (was_slow ? origin.time_for(bytes) * 5 / 4
                                  : tuning_.gain_min + tuning_.factor * origin.time_for(bytes));
-  const bool is_slow = rate && static_cast<double>(bytes) / *rate > to_seconds(from_origin);
+  const bool is_slow = are_links_slow(bytes) ||
+                       (rate && static_cast<double>(bytes) / *rate > to_seconds(from_origin));
   sources_.set_holders_slow(is_slow);
   return is_slow != was_slow;
 }

@@ -30,6 +30,8 @@ class SlowHolders {
   bool judge(TimePoint now);
 
  private:
+  /// True if the holders' links together are clearly slower than this node's.
+  [[nodiscard]] bool are_links_slow(std::uint64_t bytes) const;
   /// True if there are both holders and an origin to turn to.
   [[nodiscard]] bool has_choice() const;
   void measure(TimePoint now);

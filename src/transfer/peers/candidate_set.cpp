@@ -4,6 +4,7 @@
 
 #include "transfer/claims/registrars.hpp"
 #include "transfer/swarm/scope.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <array>
@@ -17,8 +18,7 @@ constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the
 
 /// A transient swarm never asks the origin.
 ZonePlan::Mode first_zone_mode(const LocalNode& node, const BlobState& blob) {
-  const bool has_origin =
-      blob.server().starts_with("http") && mode_of(blob.key().origin) != SwarmMode::transient;
+  const bool has_origin = blob.server().starts_with("http") && !is_transient(blob.key());
   return node.config().zones_use_origin && has_origin ? ZonePlan::Mode::fenced
                                                       : ZonePlan::Mode::grouped;
 }
@@ -26,11 +26,13 @@ ZonePlan::Mode first_zone_mode(const LocalNode& node, const BlobState& blob) {
 }  // namespace
 
 CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-                           const PeerBans& bans, OutputQueue& out, Prng& prng)
+                           const PeerBans& bans, const StatusBoard& board, OutputQueue& out,
+                           Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),
       bans_(bans),
+      board_(board),
       out_(out),
       prng_(prng),
       zones_(node.view().zone(node.id()), first_zone_mode(node, blob)),
@@ -85,7 +87,10 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
     for (const HopName name : names) {
       const NodeId* node = resolve(name);
       if (node == nullptr) continue;
-      if (!find(*node)->holder && partial_.reported(*node, is_partial)) row_.touch();
+      if (!find(*node)->holder && partial_.reported(*node, is_partial)) {
+        row_.touch();
+        is_row_stale_ = true;
+      }
       if (update_slow(now, *node, is_called_slow)) slowed.push_back(*node);
     }
   };
@@ -98,7 +103,12 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
 void CandidateSet::apply_ranges(const NodeId& node, const WantRangesMessage& message) {
   add(node, false);
   if (find(node) == nullptr || find(node)->holder) return;
+  const auto kind = [&] {
+    return std::pair(partial_.contains(node), partial_.has_slice_readers());
+  };
+  const auto before = kind();
   partial_.stated(node, message);
+  if (kind() != before) members_changed();
   row_.touch();
 }
 
@@ -165,6 +175,45 @@ void CandidateSet::rank(std::vector<NodeId>& holders, std::vector<NodeId>& wante
   });
   mix_zones(holders);
   mix_zones(wanters);
+  put_suppliers_first(holders, wanters);
+}
+
+void CandidateSet::put_suppliers_first(std::vector<NodeId>& holders,
+                                       std::vector<NodeId>& wanters) const {
+  // Later nodes connect by themselves.
+  std::stable_partition(wanters.begin(), wanters.end(),
+                        [&](const NodeId& node) { return order_of(node) != WaveOrder::later; });
+  if (!is_following()) return;
+  for (std::vector<NodeId>* nodes : {&holders, &wanters}) {
+    std::ranges::stable_sort(*nodes, std::greater(),
+                             [&](const NodeId& node) { return supplier_rank(node); });
+  }
+  // The registrars may yet name better suppliers.
+  if (!has_news_) holders.resize(std::min(holders.size(), limits::swarm_peers_out / 2));
+}
+
+std::optional<SupplierRank> CandidateSet::supplier_rank(const NodeId& node) const {
+  const PeerCandidate* candidate = find(node);
+  if (candidate == nullptr || (!candidate->holder && candidate->order != WaveOrder::earlier))
+    return std::nullopt;
+  return waves_.rank(node, candidate->holder, is_far(node));
+}
+
+// Readers of slices need each other's ranges, whenever they began.
+void CandidateSet::plan_waves() {
+  const bool has_waves = board_.has_waves() && !is_own_partial_ && !partial_.has_slice_readers();
+  const bool is_fenced = zones_.mode() == ZonePlan::Mode::fenced;
+  waves_.reset(has_zones_ && !is_fenced);
+  has_finisher_ = false;
+  for (auto& [node, candidate] : candidates_) {
+    candidate.order = WaveOrder::same;
+    if (!has_waves || partial_.contains(node) || candidate.dead_end || (is_fenced && is_far(node)))
+      continue;
+    candidate.order = waves_.add(node, candidate.holder);
+    if (candidate.holder && candidate.was_wanter && candidate.order == WaveOrder::same &&
+        zones_.is_in_group(candidate.zone))
+      has_finisher_ = true;
+  }
 }
 
 // Nodes that relay to each other should have sessions. Where not all nodes can have one, the swarms
@@ -196,13 +245,16 @@ void CandidateSet::mix_zones(std::vector<NodeId>& nodes) const {
 
 const RelayRow& CandidateSet::refresh_row() {
   if (!std::exchange(is_row_stale_, false)) return row_;
+  plan_waves();
   std::vector<NodeId> others;
   for (const auto& [node, candidate] : candidates_) {
     if (zones_.mode() == ZonePlan::Mode::fenced && is_far(node)) continue;
+    if (candidate.order != WaveOrder::same || (is_following() && !partial_.contains(node)))
+      continue;
     if (!candidate.holder && !candidate.dead_end && node_.view().is_live(node))
       others.push_back(node);
   }
-  row_.set_others(std::move(others));
+  row_.set_others(std::move(others), board_.has_old_members());
   if (has_zones_) plan_zones();
   return row_;
 }
@@ -239,13 +291,21 @@ void CandidateSet::widen_reach() {
 }
 
 bool CandidateSet::takes_at_supplier(const NodeId& node) const {
-  return zone_of(node) == zones_.supplier() && is_in_own_group(node) && !is_slow(hop_name(node));
+  return zone_of(node) == zones_.supplier() && is_in_own_group(node) &&
+         (board_.has_waves() || !is_slow(hop_name(node)));
 }
 
 bool CandidateSet::is_taken_at_supplier(ChunkIndex chunk) const {
   return has_zones_ && zones_.supplier() != zones_.own() &&
          std::ranges::any_of(row_.others(), [&](const NodeId& node) {
            return takes_at_supplier(node) && partial_.wants(node, chunk);
+         });
+}
+
+bool CandidateSet::is_named_by_faster(ChunkIndex chunk) const {
+  return board_.own().is_slow && std::ranges::any_of(row_.others(), [&](const NodeId& node) {
+           return partial_.contains(node) && partial_.wants(node, chunk) &&
+                  !board_.of(node).is_slow;
          });
 }
 
@@ -270,17 +330,16 @@ CandidateSet::Group CandidateSet::own_group() const {
   return has_zones_ && near.takers > 0 ? near : all;
 }
 
-CandidateSet::Division CandidateSet::division(std::size_t complete_peers) const {
+// Even two wanters would ask one holder for the same chunks, because both read in order.
+bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
   const std::size_t holders =
       std::max(complete_peers, has_unreached_holders_ ? holders_.size() : indexed_holders_);
   const std::size_t others = own_group().others;
-  if (!is_own_partial_ && others > tuning().wanters_per_scarce_holder * holders)
-    return Division::by_rotation;
-  // Readers of ranges cannot pull the rarest chunks first, and zones cannot trade them freely. Even
-  // two wanters would then ask the holder for the same ones.
-  const std::size_t idle = is_own_partial_ ? partial_.idle_count() : 0;
-  const bool has_rivals = others >= idle + std::max<std::size_t>(holders, 1);
-  return has_rivals && (is_own_partial_ || has_zones_) ? Division::by_leases : Division::none;
+  // All takers of a rotation must agree on it, and older nodes begin one later.
+  if (!is_own_partial_ && (board_.has_old_members() || !node_.config().sends_status))
+    return others > tuning().wanters_per_scarce_holder * holders;
+  return others >=
+         (is_own_partial_ ? partial_.idle_count() : 0) + std::max<std::size_t>(holders, 1);
 }
 
 bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called_slow) {
@@ -293,7 +352,8 @@ bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called
   const bool was_called_slow =
       candidate.called_slow && now - *candidate.called_slow < tuning().slow_for;
   const bool was_slow =
-      std::exchange(candidate.slow, was_called_slow || bans_.is_banned(now, node));
+      std::exchange(candidate.slow, was_called_slow || bans_.is_banned(now, node) ||
+                                        board_.order_by_rate(board_.of(node)) == WaveOrder::later);
   had_slow_ = had_slow_ || candidate.slow;
   return candidate.slow && !was_slow;
 }

@@ -15,6 +15,7 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/peer_bans.hpp"
+#include "transfer/waves/wave_plan.hpp"
 #include "transfer/zones/zone_plan.hpp"
 
 #include <cstddef>
@@ -32,6 +33,7 @@ struct PeerCandidate {
   bool holder = false;
   bool was_wanter = false;  ///< such a holder does not change the zones' groups in mid-download
   Zone zone = 0;
+  WaveOrder order = WaveOrder::same;  ///< as of the last refresh_row()
   bool dead_end = false;   ///< it rejected this node, or is refused here: never tried again
   bool slow = false;       ///< it receives slowly or is banned here: it forwards no stripes
   bool is_behind = false;  ///< see PeerTracker::mark_laggards
@@ -46,7 +48,7 @@ struct PeerCandidate {
 class CandidateSet {
  public:
   CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-               const PeerBans& bans, OutputQueue& out, Prng& prng);
+               const PeerBans& bans, const StatusBoard& board, OutputQueue& out, Prng& prng);
 
   /// Adds a candidate, or promotes one to a holder. A holder is never demoted.
   void add(const NodeId& node, bool holder);
@@ -56,7 +58,9 @@ class CandidateSet {
   /// Takes in a registrar's news. Returns the nodes that have just become slow.
   std::vector<NodeId> apply_news(TimePoint now, const SwarmNews& news);
   void apply_ranges(const NodeId& node, const WantRangesMessage& message);
-  void set_own_partial(bool is_partial) { is_own_partial_ = is_partial; }
+  void set_own_partial(bool is_partial) {
+    if (std::exchange(is_own_partial_, is_partial) != is_partial) members_changed();
+  }
   /// Readers of ranges and readers of the whole blob divide a holder's blocks by different rules.
   /// Each group therefore relays them only within itself.
   [[nodiscard]] bool is_in_own_group(const NodeId& node) const {
@@ -75,6 +79,24 @@ class CandidateSet {
   [[nodiscard]] Group own_group() const;
   /// True if a node in the supplier's zone is expected to take the chunk for this one.
   [[nodiscard]] bool is_taken_at_supplier(ChunkIndex chunk) const;
+
+  /// True if this node is slow, and a faster reader of ranges wants the chunk too.
+  [[nodiscard]] bool is_named_by_faster(ChunkIndex chunk) const;
+  [[nodiscard]] const StatusBoard& board() const { return board_; }
+  /// Only the wanters of this node's own wave are in the row.
+  [[nodiscard]] WaveOrder order_of(const NodeId& node) const {
+    const PeerCandidate* candidate = find(node);
+    return candidate == nullptr ? WaveOrder::same : candidate->order;
+  }
+  [[nodiscard]] const WavePlan& waves() const { return waves_; }
+  [[nodiscard]] bool is_following() const { return waves_.is_following(); }
+  /// True once another node of this wave has finished, and this one is not far behind. All stripes
+  /// are then on their way, and a new rotation would send them again.
+  [[nodiscard]] bool is_wave_ending() const {
+    return has_finisher_ && 2 * blob_.have().count() >= blob_.have().size();
+  }
+  /// Empty unless the node is a holder or in an earlier wave.
+  [[nodiscard]] std::optional<SupplierRank> supplier_rank(const NodeId& node) const;
 
   [[nodiscard]] const ZonePlan& zones() const { return zones_; }
   /// True once a candidate is in another zone.
@@ -128,7 +150,11 @@ class CandidateSet {
   void dial_hop(TimePoint now, const NodeId& node, Duration period);
   /// Sorts both lists of candidates into the order in which they are to become peers.
   void rank(std::vector<NodeId>& holders, std::vector<NodeId>& wanters);
-  void members_changed() { is_row_stale_ = true; }
+  /// Or their statuses.
+  void members_changed() {
+    is_row_stale_ = true;
+    work_.want_peers();
+  }
   /// Brings row() up to date with the candidates and the membership, and returns it.
   const RelayRow& refresh_row();
 
@@ -156,15 +182,12 @@ class CandidateSet {
   /// True if many nodes want the blob from few holders. All wanters and all indexed holders count,
   /// with or without a session: the last nodes of a large swarm know few of the others, and learn
   /// late which of them are done.
-  [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const {
-    return division(complete_peers) != Division::none;
-  }
-  /// How the wanters then divide the holders' blocks.
-  enum class Division : std::uint8_t { none, by_leases, by_rotation };
-  [[nodiscard]] Division division(std::size_t complete_peers) const;
+  [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const;
 
  private:
   void plan_zones();
+  void plan_waves();
+  void put_suppliers_first(std::vector<NodeId>& holders, std::vector<NodeId>& wanters) const;
   [[nodiscard]] bool takes_at_supplier(const NodeId& node) const;
   void put_neighbours_first(std::vector<NodeId>& wanters);
   void mix_zones(std::vector<NodeId>& nodes) const;
@@ -176,10 +199,12 @@ class CandidateSet {
   const BlobState& blob_;
   PendingWork& work_;
   const PeerBans& bans_;
+  const StatusBoard& board_;
   OutputQueue& out_;
   Prng& prng_;
 
   ZonePlan zones_;
+  WavePlan waves_{board_};
   RelayRow row_;
   PartialWanters partial_;
   bool is_row_stale_ = true;
@@ -191,6 +216,7 @@ class CandidateSet {
   bool has_zones_ = false, has_unreached_holders_ = false, is_supplier_scarce_ = false;
   bool is_reach_changed_ = false;
   bool has_news_ = false;
+  bool has_finisher_ = false;
   bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
 };
 

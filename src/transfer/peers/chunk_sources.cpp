@@ -48,7 +48,8 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
 }
 
 bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
-  if (!peer.has(chunk) || peer.unprovable.test(to_value(chunk)) || !list_.can_check(peer))
+  if (!peer.has(chunk) || peer.is_spared || peer.unprovable.test(to_value(chunk)) ||
+      !list_.can_check(peer))
     return false;
   if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
   // What the peer has from a holder comes without an attestation, so it would reject the request.
@@ -72,6 +73,7 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   });
   // While stripes come, a holder that has no room for this node yet has not failed.
   if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
+  if (is_link_full_) return false;
   const bool is_crowded = candidates_.wanters_outnumber_holders(peers_.availability().complete());
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;

@@ -31,6 +31,9 @@ class ChunkSources {
   void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
   /// See Downlink::is_busy. A silence of the holders is then borne for longer.
   void set_link_busy(bool is_busy) { is_link_busy_ = is_busy; }
+  /// True for a follower or a slow node whose link is full. Its silent swarms wait for their turn.
+  void set_link_full(bool is_full) { is_link_full_ = is_full; }
+  [[nodiscard]] bool is_link_full() const { return is_link_full_; }
   [[nodiscard]] bool are_holders_slow() const { return are_holders_slow_; }
 
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete
@@ -54,11 +57,15 @@ class ChunkSources {
   }
   /// True if the swarm's bytes probably wait behind those of other swarms.
   [[nodiscard]] bool is_behind_others(TimePoint now) const {
-    return is_link_busy_ || does_holder_answer(now);
+    return is_link_busy_ || is_link_full_ || does_holder_answer(now);
   }
   [[nodiscard]] const PartialWanters& partial_wanters() const { return candidates_.partial(); }
   /// See Leases::Blob::scope: fenced zones each fetch from the origin.
   [[nodiscard]] std::uint64_t origin_scope() const { return candidates_.zones().origin_scope(); }
+  [[nodiscard]] bool is_named_by_faster(ChunkIndex chunk) const {
+    return candidates_.is_named_by_faster(chunk);
+  }
+  [[nodiscard]] bool is_node_slow() const { return candidates_.board().own().is_slow; }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }
@@ -80,7 +87,7 @@ class ChunkSources {
   const ZoneBorder& border_;
   const SwarmTuning::Sources& tuning_;
   bool are_holders_slow_ = false;
-  bool is_link_busy_ = false;
+  bool is_link_busy_ = false, is_link_full_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -12,7 +12,8 @@ void FeederRelief::note_signer(TimePoint now, const NodePublicKey& signer) {
 
 bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
   const Session* session = sessions_.find(peer.session);
-  return session != nullptr && now < session->feeds_until;
+  return (peer.order == WaveOrder::later && !peer.all) ||
+         (session != nullptr && now < session->feeds_until);
 }
 
 bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
@@ -27,10 +28,10 @@ bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk
   };
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& other = entry.second;
-    if (!other.is_in_reach) return false;
+    if (!other.is_in_reach || other.is_spared) return false;
     if (is_sole)
-      return other.node != peer.node && candidates_.partial().wants(other.node, chunk) &&
-             turn(other.node) < turn(node_.id());
+      return other.node != peer.node && !other.is_outside() &&
+             candidates_.partial().wants(other.node, chunk) && turn(other.node) < turn(node_.id());
     return other.has(chunk) && !feeds(now, other) &&
            (candidates_.is_far(peer.node) || !candidates_.is_far(other.node));
   });

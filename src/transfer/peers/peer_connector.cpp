@@ -51,7 +51,25 @@ void PeerConnector::connect_far_holder(TimePoint now) {
   if (best != nullptr && peers_.outgoing_count() < peers_.outgoing_max()) connect(now, *best);
 }
 
+void PeerConnector::connect_predecessor(TimePoint now) {
+  candidates_.refresh_row();
+  const auto node = candidates_.waves().predecessor();
+  if (!node || !is_eligible(now, *node, *candidates_.find(*node)) ||
+      !candidates_.is_in_reach(*node))
+    return;
+  if (peers_.outgoing_count() >= peers_.outgoing_max()) {
+    const auto idle = std::ranges::find_if(peers_.all(), [&](const auto& entry) {
+      const SwarmPeer& peer = entry.second;
+      return peer.outgoing && peer.is_spared && assembler_.downloads().active_of(peer.session) == 0;
+    });
+    if (idle == peers_.all().end()) return;
+    drop(now, NodeId(idle->first), true);
+  }
+  connect(now, *node);
+}
+
 void PeerConnector::fill(TimePoint now, bool spares_holders) {
+  connect_predecessor(now);
   if (!spares_holders) connect_far_holder(now);
   const std::size_t used = peers_.outgoing_count() + (spares_holders ? 1 : 0);  // one for later
   if (used >= peers_.outgoing_max()) return;

@@ -55,7 +55,7 @@ void PeerSet::count(SwarmPeer& peer) {
   if (peer.all) {
     availability_.add_complete();
   } else {
-    availability_.add(peer.have);
+    availability_.add(peer.have, peer.is_outside());
   }
 }
 
@@ -65,7 +65,7 @@ void PeerSet::uncount(const NodeId& node) {
   if (peer.all) {
     availability_.remove_complete();
   } else {
-    availability_.remove(peer.have);
+    availability_.remove(peer.have, peer.is_outside());
   }
 }
 
@@ -75,6 +75,17 @@ void PeerSet::set_in_reach(const NodeId& node, bool is_in_reach) {
   const bool was_counted = peer.counted;
   uncount(node);
   peer.is_in_reach = is_in_reach;
+  if (was_counted) count(peer);
+  work_.wake_all_peers();
+}
+
+void PeerSet::set_role(const NodeId& node, WaveOrder order, bool is_spared) {
+  SwarmPeer& peer = peers_.at(node);
+  if (std::exchange(peer.is_spared, is_spared) && !is_spared) work_.wake_peer(node);
+  if (peer.order == order) return;
+  const bool was_counted = peer.counted;
+  uncount(node);
+  peer.order = order;
   if (was_counted) count(peer);
   work_.wake_all_peers();
 }
@@ -92,7 +103,7 @@ bool PeerSet::add_chunk(const NodeId& node, ChunkIndex chunk) {
   SwarmPeer& peer = peers_.at(node);
   if (!peer.have.set(to_value(chunk))) return false;
   peer.unprovable.reset(to_value(chunk));
-  if (peer.is_in_reach) availability_.add(chunk);
+  if (peer.is_in_reach) availability_.add(chunk, peer.is_outside());
   return true;
 }
 
@@ -103,7 +114,7 @@ void PeerSet::chunk_rejected(const NodeId& node, ChunkIndex chunk, RejectReason 
   if (peer.all || reason == RejectReason::no_proof) {
     peer.unprovable.set(to_value(chunk));
   } else if (peer.have.reset(to_value(chunk)) && peer.is_in_reach) {
-    availability_.remove(chunk);
+    availability_.remove(chunk, peer.is_outside());
   }
 }
 
@@ -183,8 +194,9 @@ std::size_t PeerSet::ready_count() const {
 }
 
 std::size_t PeerSet::partial_count() const {
-  return count_values(
-      peers_, [](const SwarmPeer& peer) { return peer.counted && peer.is_in_reach && !peer.all; });
+  return count_values(peers_, [](const SwarmPeer& peer) {
+    return peer.counted && peer.is_in_reach && !peer.all && !peer.is_outside();
+  });
 }
 
 bool PeerSet::any_has_chunks() const {
@@ -215,7 +227,7 @@ void PeerSet::check_invariants() const {
     if (peer.all) {
       recount.add_complete();
     } else {
-      recount.add(peer.have);
+      recount.add(peer.have, peer.is_outside());
     }
   }
   WAGGLE_ASSERT(peers_.size() - outgoing_count() <= limits::swarm_peers_in_max * breadth_);

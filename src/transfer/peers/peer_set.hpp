@@ -14,6 +14,7 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/peer_bans.hpp"
+#include "transfer/waves/status_board.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -51,7 +52,10 @@ struct SwarmPeer {
   bool banned = false;                        ///< it is asked for nothing, but still served
 
   bool is_in_reach = true;  ///< see ZonePlan::reaches; if not, its chunks are not available
+  WaveOrder order = WaveOrder::same;
+  bool is_spared = false;  ///< see SupplierChoice
 
+  [[nodiscard]] bool is_outside() const { return order != WaveOrder::same; }
   [[nodiscard]] bool speaks_on(SessionId id) const {
     return link != Link::dialing && session == id;
   }
@@ -82,6 +86,7 @@ class PeerSet {
   void count(const NodeId& node) { count(peers_.at(node)); }
   void uncount(const NodeId& node);
   void set_in_reach(const NodeId& node, bool is_in_reach);
+  void set_role(const NodeId& node, WaveOrder order, bool is_spared);
   /// Counts all peers anew for a blob that starts from nothing. A proof that was useless before may
   /// be acceptable in the new round.
   void recount();

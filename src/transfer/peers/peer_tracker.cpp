@@ -36,7 +36,7 @@ const SwarmPeer* PeerTracker::on_state(TimePoint now, SessionId session, const N
 void PeerTracker::count(TimePoint now, const SwarmPeer& peer) {
   peers_.set_in_reach(peer.node, candidates_.is_in_reach(peer.node));
   peers_.count(peer.node);
-  if (peer.counted && peer.is_in_reach) timer_.peer_counted(now, peer);
+  if (peer.counted && peer.is_in_reach && !peer.is_outside()) timer_.peer_counted(now, peer);
   work_.wake_peer(peer.node);
   work_.claims_changed();
 }
@@ -51,7 +51,7 @@ void PeerTracker::on_have(TimePoint now, SessionId session, const NodeId& node,
     if (arriving != nullptr ? arriving->is_gathered : !blob_.has(chunk)) work_.wake_peer(node);
     // A chunk that other peers had before this node joined is not on its way here.
     const bool is_fresh = !peers_.availability().is_spreading(chunk) || arriving != nullptr;
-    if (!peers_.add_chunk(node, chunk) || !peer->is_in_reach) continue;
+    if (!peers_.add_chunk(node, chunk) || !peer->is_in_reach || peer->is_outside()) continue;
     if (!candidates_.partial().contains(node)) fetches_.window().arrived(now, node, chunk);
     const bool is_for_this_node = !candidates_.has_holders() || candidates_.is_in_own_group(node);
     if (is_fresh && is_for_this_node && !blob_.has(chunk)) timer_.chunk_announced(now, chunk);

@@ -19,7 +19,8 @@ Bytes PaceMessage::encode() const {
 
 Result<PaceMessage> PaceMessage::decode(ByteView payload) {
   // Every claim message passes here first. Its second byte is its kind, so it needs no parsing.
-  if (payload.size() < 2 || payload[1] < static_cast<std::byte>(Kind::ask))
+  if (payload.size() < 2 || payload[1] < static_cast<std::byte>(Kind::ask) ||
+      payload[1] > static_cast<std::byte>(Kind::answer))
     return BaseError::malformed;
   MsgReader in = MsgReader::parse(
       payload, {.depth = 1, .elements = 5, .str_bytes = limits::origin_bytes_max, .bin_bytes = 0});

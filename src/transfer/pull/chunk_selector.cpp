@@ -38,10 +38,13 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
   // A sole seeder is asked for one chunk at a time at first, until the other wanters are known.
   const bool is_early = peer.all && peers_.availability().complete() == 1 &&
                         now - *pulling_since_ < timer_.beat() / 3;
+  // Requests to a node ahead wait in its full downlink, and it is the only supplier.
+  const bool is_ahead = peer.order == WaveOrder::earlier;
+  const Duration time =
+      is_ahead ? std::max(tuning_.pipeline_time, timer_.beat() * 2 / 5) : tuning_.pipeline_time;
   const auto by_rate =
-      static_cast<std::size_t>(peer.rate.rate().value_or(0) * to_seconds(tuning_.pipeline_time)) /
-      chunk_bytes;
-  const std::size_t least = peer.all ? tuning_.seeder_pipeline_chunks : 1;
+      static_cast<std::size_t>(peer.rate.rate().value_or(0) * to_seconds(time)) / chunk_bytes;
+  const std::size_t least = peer.all || is_ahead ? tuning_.seeder_pipeline_chunks : 1;
   const std::size_t depth = is_early || peers_.is_slow(peer) ? 1 : std::max(least, by_rate);
   const Downloads& downloads = assembler_.downloads();
   return downloads.active_of(peer.session) < depth &&

@@ -43,12 +43,15 @@ void PullScheduler::run(TimePoint now, bool has_readers) {
 }
 
 bool PullScheduler::is_saturated() const {
-  if (peers_.outgoing_max() == limits::swarm_peers_out) return false;
+  const NodeStatus& own = seeding_.own_status();
+  if (peers_.outgoing_max() == limits::swarm_peers_out && !own.is_slow) return false;
   std::uint64_t bytes = 0;
   for (const auto& [key, download] : assembler_.downloads().all()) {
     if (key.first != relay_source && download.state == Download::State::active)
       bytes += download.size;
   }
+  // More requests than a slow link carries would wait until they time out.
+  if (own.is_slow && bytes > 0 && assembler_.node_buffered_bytes() > own.rate) return true;
   return bytes > limits::MiB && progress_.time_for(bytes) > progress_.beat();
 }
 
@@ -56,10 +59,11 @@ bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
   if (!peer.is_in_reach) return probe(now, peer);
   if (peer.all && seeding_.spares_holders(now)) return false;
   if (peer.all && !list_.has_links()) list_.request(now, peer);
-  if (peer.all && seeding_.leaves_to_others(now, peer)) return false;
+  if (peer.is_spared || (peer.all && seeding_.leaves_to_others(now, peer))) return false;
   const bool takes_share = peer.all && seeding_.takes_share();
   const auto pull_only = takes_share ? selector_.pick_pull_only(now, peer) : std::nullopt;
-  const bool is_sole_seeder = peer.all && peers_.availability().complete() == 1;
+  const bool is_sole_seeder =
+      peer.all && !seeding_.is_following() && peers_.availability().complete() == 1;
   if (is_sole_seeder && striper_.request_random_block(now, peer)) return false;
   if (takes_share && !pull_only) return striper_.request_share(now, peer);
   if (!takes_share && striper_.has_requests(peer)) return false;

@@ -34,7 +34,8 @@ class PullScheduler {
   bool probe(TimePoint now, const SwarmPeer& peer);
   /// Returns true if the peer got more to do and may take still more.
   bool assign_work(TimePoint now, const SwarmPeer& peer);
-  /// True if, with the many peers among readers of slices, the open requests fill this node's link.
+  /// True if the open requests fill this node's link. Only a slow node, or one among readers of
+  /// slices, has so many.
   [[nodiscard]] bool is_saturated() const;
 
   PendingWork& work_;

@@ -22,7 +22,8 @@ SeedingPolicy::SeedingPolicy(const LocalNode& node, const BlobState& blob, const
 bool SeedingPolicy::is_striped() {
   if (!blob_.may_relay() || (verifier_.is_cold_pull() && !readers_.are_slicing())) return false;
   candidates_.refresh_row();
-  return candidates_.wanters_outnumber_holders(peers_.availability().complete());
+  return !candidates_.is_wave_ending() &&
+         candidates_.wanters_outnumber_holders(peers_.availability().complete());
 }
 
 std::size_t SeedingPolicy::taker_count() const {

@@ -28,15 +28,14 @@ class SeedingPolicy {
 
   /// True if the blob is to be striped. Refreshes the relay order.
   [[nodiscard]] bool is_striped();
+  [[nodiscard]] bool is_following() const { return candidates_.is_following(); }
+  [[nodiscard]] const NodeStatus& own_status() const { return candidates_.board().own(); }
   /// How many nodes take shares. Hundreds of nodes do not all know each other, and a holder has no
   /// sessions for them all, so in a large cluster only the first few by id do.
   [[nodiscard]] std::size_t taker_count() const;
   /// This node's place in the rotation.
   [[nodiscard]] std::size_t rank() const { return candidates_.own_group().rank; }
-  [[nodiscard]] bool uses_leases() const {
-    return readers_.are_sparse() || candidates_.division(peers_.availability().complete()) ==
-                                        CandidateSet::Division::by_leases;
-  }
+  [[nodiscard]] bool uses_leases() const { return readers_.are_sparse(); }
   [[nodiscard]] bool takes_share() {
     return is_striped() && (uses_leases() || rank() < taker_count());
   }
@@ -53,7 +52,7 @@ class SeedingPolicy {
   [[nodiscard]] bool leaves_to_others(TimePoint now, const SwarmPeer& holder);
   /// The same for one chunk that is taken under a lease.
   [[nodiscard]] bool leaves_to_others(ChunkIndex chunk) const {
-    return candidates_.is_taken_at_supplier(chunk);
+    return candidates_.is_taken_at_supplier(chunk) || candidates_.is_named_by_faster(chunk);
   }
   [[nodiscard]] std::uint64_t lease_scope() const { return candidates_.zones().holder_scope(); }
   /// True if no stripes come. The shares may belong to nodes that have finished, so nobody takes

@@ -78,8 +78,9 @@ void RelayedChunk::narrow() {
   stripe_bytes = block_bytes;
 }
 
-void RelayRow::set_others(std::vector<NodeId> others) {
-  if (others == others_) return;
+void RelayRow::set_others(std::vector<NodeId> others, bool is_one_tree) {
+  if (others == others_ && is_one_tree == is_one_tree_) return;
+  is_one_tree_ = is_one_tree;
   others_ = std::move(others);
   ++version_;
   using Place = std::pair<std::uint64_t, NodeId>;  // of its zone, in it
@@ -92,7 +93,7 @@ void RelayRow::set_others(std::vector<NodeId> others) {
   row_.clear();
   zones_.clear();
   for (std::size_t i = 0; i < places.size(); ++i) {
-    if (i == 0 || places[i].first != places[i - 1].first)
+    if (i == 0 || (!is_one_tree && places[i].first != places[i - 1].first))
       zones_.push_back({i, i, places[i].first == place_of(self_).first});
     ++zones_.back().end;
     row_.push_back(places[i].second);
@@ -111,8 +112,7 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow,
       if (!takes || takes(node)) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
     }
     const bool is_fit = !fit.empty();
-    auto tree =
-        tree_of(stripe, std::move(fit), std::move(slow), zone.end - zone.begin >= tuning_.large);
+    auto tree = tree_of(stripe, std::move(fit), std::move(slow), row_.size() >= tuning_.large);
     if (!is_fit) {
       last.insert(last.end(), tree.begin(), tree.end());
     } else if (zone.is_own) {

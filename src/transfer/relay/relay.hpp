@@ -329,7 +329,8 @@ class RelayRow {
       const SwarmTuning::Row& tuning = default_swarm_tuning.row)
       : tag_(tag), self_(self), zone_of_(std::move(zone_of)), tuning_(tuning) {}
   /// The others, sorted. O(others), and a sort where there are zones.
-  void set_others(std::vector<NodeId> others);
+  /// @param is_one_tree  for hops of 0.4.0 or earlier, which split a list without regard to zones
+  void set_others(std::vector<NodeId> others, bool is_one_tree = false);
   [[nodiscard]] std::size_t size() const { return others_.size(); }
   /// What one of the others wants has changed.
   void touch() { ++version_; }
@@ -363,6 +364,7 @@ class RelayRow {
   SwarmTuning::Row tuning_;
   std::vector<NodeId> others_;
   std::uint64_t version_ = 0;
+  bool is_one_tree_ = false;
   std::vector<NodeId> row_;  ///< the others as they stand in it
   struct ZoneRow {
     std::size_t begin = 0, end = 0;

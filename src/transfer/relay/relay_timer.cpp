@@ -44,7 +44,8 @@ void RelayTimer::peer_counted(TimePoint now, const SwarmPeer& peer) {
     }
   }
   // A fetcher is complete before its last stripes have left. Requests would delay them for all.
-  if (peer.all && verifier_.is_cold_pull() && are_stripes_flowing(now)) {
+  if (peer.all && (verifier_.is_cold_pull() || candidates_.is_wave_ending()) &&
+      are_stripes_flowing(now)) {
     for (auto i = have.find(false); i; i = have.find(false, *i + 1)) {
       const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
       if (!peers_.availability().is_spreading(chunk)) chunk_announced(now, chunk);

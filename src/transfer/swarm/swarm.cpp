@@ -28,6 +28,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
       prefetch_bytes_(context.node.config().extents_ahead_max * limits::extent_bytes),
       bans_(context.bans),
       downlink_(context.downlink),
+      waves_(context.waves),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
       close_at_(now + tuning_.linger),
@@ -251,6 +252,7 @@ void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
 void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
   if (peer == nullptr) return;
   if (peer->size && !peer->banned) hint_size(now, *peer->size);
+  state_.suppliers.update(now);
   pull_.tracker.count(now, *peer);
   if (blob().is_provisional()) proof_.prover.choose_leader(now);  // it may be here before a tick
 }
@@ -371,8 +373,8 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 }
 
 void Swarm::tick(TimePoint now) {
-  // One segment among many says too little about whether this node is slow.
-  state_.held.report_received(blob().is_provisional()
+  // One blob among many says too little about whether this node is slow. Older nodes report that.
+  state_.held.report_received(blob().is_provisional() || state_.candidates.board().has_waves()
                                   ? downlink_.received_bytes() - link_bytes_before_
                                   : state_.progress.received_bytes());
   state_.readers.tick();
@@ -402,6 +404,9 @@ void Swarm::tick(TimePoint now) {
     return;
   }
   relay_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
+  const bool is_behind =
+      state_.candidates.is_following() || state_.candidates.board().own().is_slow;
+  relay_.sources.set_link_full(is_behind && waves_.is_link_full(now));
   origin_.slow_holders.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() && state_.readers.has_transient_window())
@@ -455,7 +460,7 @@ bool Swarm::is_waiting() const {
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {
-  if (origin_.probe.blocks_claims(now)) return 0;
+  if (origin_.probe.blocks_claims(now) || origin_.handover.blocks_claims()) return 0;
   return origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
 }
 
@@ -494,6 +499,11 @@ void Swarm::start_transfers(TimePoint now) {
   const bool has_readers = !state_.readers.empty();
   if (has_readers && pull_.connector.take_fill_due())
     pull_.connector.fill(now, relay_.seeding.spares_holders(now));
+  if (state_.work.take_roles_changed()) {
+    state_.suppliers.update(now);
+    origin_.handover.update(now);
+    if (state_.candidates.is_following()) waves_.follows(now);
+  }
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
   if (blob().is_file_open())
@@ -522,6 +532,20 @@ bool Swarm::is_finished() const {
 std::optional<TimePoint> Swarm::starving_since(TimePoint now) const {
   const auto since = state_.readers.blocked_since();
   return since && now - *since >= tuning_.starving_after ? since : std::nullopt;
+}
+
+void Swarm::report(NodeActivity& activity) const {
+  if (state_.readers.empty() || blob().is_proven() || blob().is_ended()) return;
+  if (state_.readers.are_partial()) {
+    activity.reads_ranges = true;
+    return;
+  }
+  activity.reads_whole = true;
+  if (state_.fetches.is_fetching()) {
+    activity.is_fetching = true;
+    if (state_.peers.partial_count() > 0) activity.fetches_for_others = true;
+  }
+  state_.suppliers.report_lag(activity);
 }
 
 SwarmStatus Swarm::status() const {

@@ -110,6 +110,7 @@ class Swarm {
   /// Set if a client has waited for so long that the swarm goes before the others.
   [[nodiscard]] std::optional<TimePoint> starving_since(TimePoint now) const;
   [[nodiscard]] SwarmStatus status() const;
+  void report(NodeActivity& activity) const;
   void check_invariants() const;
 
  private:
@@ -134,6 +135,7 @@ class Swarm {
   const std::uint64_t prefetch_bytes_;
   const PeerBans& bans_;
   const Downlink& downlink_;
+  WaveKeeper& waves_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};

@@ -9,7 +9,7 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
     : work(context.prng),
       blob(context.node, context.out, id, std::move(key), now, work, context.complete),
       readers(context.node, blob, context.prng),
-      candidates(context.node, blob, work, context.bans, context.out, context.prng),
+      candidates(context.node, blob, work, context.bans, context.board, context.out, context.prng),
       peers(context.node, blob, context.out, work, context.bans),
       fetches(context.node, blob, context.routes),
       upstream(context.node, blob, context.origins, context.prng),
@@ -19,7 +19,8 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
       progress(context.node, blob, readers, fetches, assembler, now),
       relays(context.node, blob, assembler, context.out, context.prng),
       pause(blob, readers, candidates, peers, assembler.downloads(), progress, context.downlink,
-            context.uplink, context.out, context.node.config().tuning.precedence) {}
+            context.uplink, context.out, context.node.config().tuning.precedence),
+      suppliers(blob, candidates, peers, progress, context.waves) {}
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
     : blame(context.node, state.blob, context.archive),
@@ -74,7 +75,9 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer
       demand(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,
              relay.sources, context.bans, context.origins, context.node.tuning().extents),
       publisher(state.blob, state.candidates, state.fetches, state.held, state.progress,
-                state.relays, relay.sources, relay.topology, relay.forwarder, probe) {}
+                state.relays, relay.sources, relay.topology, relay.forwarder, probe),
+      handover(state.blob, state.readers, state.candidates, state.upstream, state.held, requests,
+               state.progress, context.waves) {}
 
 PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                      RelayLayer& relay)

@@ -59,6 +59,8 @@
 #include "transfer/verify/mismatch_handler.hpp"
 #include "transfer/verify/proof_supervisor.hpp"
 #include "transfer/verify/stripe_evidence.hpp"
+#include "transfer/waves/fetch_handover.hpp"
+#include "transfer/waves/supplier_choice.hpp"
 
 namespace waggle::transfer {
 
@@ -78,6 +80,7 @@ struct StateLayer {
   TransferProgress progress;
   RelayTable relays;
   PrefetchPause pause;
+  SupplierChoice suppliers;
 };
 
 /// Verification of chunks and of the whole blob, and blame.
@@ -121,6 +124,7 @@ struct OriginLayer {
   FetcherProbe probe;
   ClaimDemand demand;
   FetchPublisher publisher;
+  FetchHandover handover;
 };
 
 /// Peers, and requests to and from them.

@@ -8,8 +8,8 @@
 namespace waggle::transfer {
 
 bool ZoneBorder::is_able_neighbour(const SwarmPeer& peer) const {
-  return peer.counted && !candidates_.is_far(peer.node) &&
-         !candidates_.is_slow(hop_name(peer.node));
+  return peer.counted && !peer.is_spared && (peer.all || peer.order != WaveOrder::later) &&
+         !candidates_.is_far(peer.node) && !candidates_.is_slow(hop_name(peer.node));
 }
 
 bool ZoneBorder::admits(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {

@@ -80,7 +80,9 @@ void draw_starts(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   if (choices.spread_ms) spread = static_cast<double>(*choices.spread_ms) / 1000;
   plan.start_spread = from_seconds(spread);
   for (JobNode& node : plan.nodes) {
-    node.start = from_seconds(spread * prng.unit());
+    const double place =
+        static_cast<double>(&node - plan.nodes.data()) / static_cast<double>(plan.nodes.size() - 1);
+    node.start = from_seconds(spread * (choices.are_starts_even ? place : prng.unit()));
     if (choices.are_slow_first)
       node.start =
           node.rate < plan.healthy_rate ? Duration() : node.start + std::chrono::milliseconds(500);
@@ -154,6 +156,17 @@ void draw_reads(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   }
 }
 
+void cut_files(const JobChoices& choices, JobPlan& plan) {
+  if (!choices.files) return;
+  plan.has_files = true;
+  plan.ranges_at_once = choices.files_at_once.value_or(3);
+  const std::uint64_t bytes = (plan.blob_bytes - 1) / *choices.files + 1;
+  for (JobNode& node : plan.nodes) {
+    node.pattern = ReadPattern::whole;
+    if (!node.is_holder) node.ranges = cut_ranges({0, plan.blob_bytes}, bytes, bytes);
+  }
+}
+
 }  // namespace
 
 std::uint64_t JobNode::read_bytes() const {
@@ -171,6 +184,7 @@ JobPlan JobPlan::draw(std::uint64_t seed, const JobChoices& choices) {
     Prng prng(streams.next());
     dimension(prng, choices, plan);
   }
+  cut_files(choices, plan);
   return plan;
 }
 
@@ -180,7 +194,12 @@ SwarmWorldConfig JobPlan::world_config() const {
                           .node = {healthy_rate, healthy_rate},
                           .origin_rate = origin_rate,
                           .mesh_members = 64,
-                          .zones_use_origin = zones_use_origin};
+                          .zones_use_origin = zones_use_origin,
+                          .tests_links = true};
+  for (NodeIndex i = 0; i < nodes.size(); ++i) {
+    if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
+    if (nodes[i].is_keyless) config.keyless.insert(i);
+  }
   config.zones.resize(zone_count);
   for (SwarmZone& zone : config.zones) zone.uplink_rate = uplink_rate.value_or(zone.uplink_rate);
   for (NodeIndex i = 0; i < nodes.size(); ++i) config.zones[nodes[i].zone].nodes.push_back(i);

@@ -42,6 +42,9 @@ struct JobNode {
   ReadPattern pattern{};
   std::vector<BlobRange> ranges;  ///< disjoint, in the order of the requests; none for a holder
   std::optional<Duration> crashes_at{};
+  std::optional<std::uint64_t> stated_rate{};  ///< transfer.link_rate, which need not be true
+  bool is_keyless = false;                     ///< the origin refuses it
+  bool is_corrupt = false;                     ///< all that it sends is wrong
 
   [[nodiscard]] std::uint64_t read_bytes() const;
 };
@@ -57,7 +60,9 @@ struct JobChoices {
   std::optional<std::uint64_t> slow;       ///< the number of slow nodes
   std::optional<std::uint64_t> spread_ms;  ///< of the start times
   std::optional<ReadPattern> pattern;
-  std::optional<std::uint64_t> uplink;  ///< in node links; 0: unlimited
+  std::optional<std::uint64_t> uplink;                ///< in node links; 0: unlimited
+  std::optional<std::uint64_t> files, files_at_once;  ///< all nodes then read everything
+  bool are_starts_even = false;
   bool is_each_zone_held = false;
   bool are_slow_first = false;
   bool zones_use_origin = false;
@@ -77,6 +82,8 @@ struct JobPlan {
   Duration range_gap{};  ///< from the end of a range to the next request
   std::vector<JobNode> nodes;
   bool zones_use_origin = false;  ///< transfer.cross_zone: origin
+  bool has_files = false;         ///< each range is a blob of its own
+  bool slows_at_start = false;    ///< slow nodes were healthy when they tested their links
 
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
   [[nodiscard]] SwarmWorldConfig world_config() const;

@@ -32,7 +32,12 @@ class JobRun {
   }
 
   JobResult play() {
+    for (NodeIndex i = 0; i < world_.size() && !plan_.slows_at_start; ++i)
+      world_.set_rates(i, {plan_.nodes[i].rate, plan_.nodes[i].rate});
     world_.run_until(job_begin);
+    world_.reset_traffic();
+    std::vector<std::uint64_t> sent_before(world_.size());
+    for (NodeIndex i = 0; i < world_.size(); ++i) sent_before[i] = world_.sent_bytes(i);
     if (traces_) {
       world_.observe([this](NodeIndex node, std::optional<NodeIndex> peer,
                             const transfer::ExchangeOutput& output) {
@@ -51,7 +56,8 @@ class JobRun {
     world_.check_invariants();
     for (NodeIndex i = 0; i < world_.size(); ++i) {
       result_.nodes[i].traffic = world_.traffic(i);
-      result_.nodes[i].sent_bytes = world_.sent_bytes(i);
+      result_.nodes[i].sent_bytes = world_.sent_bytes(i) - sent_before[i];
+      if (world_.is_up(i)) result_.nodes[i].stats = world_.stats(i);
       result_.crossing_bytes += world_.traffic(i).from_other_zones;
     }
     result_.origin_bytes = world_.origin_bytes();
@@ -73,10 +79,22 @@ class JobRun {
     return bytes;
   }
 
+  [[nodiscard]] Blob blob_of(const BlobRange& range) const {
+    return plan_.has_files
+               ? make_blob(fmt::format("job {} {}", plan_.seed, range.begin), range.size())
+               : blob_;
+  }
+
   void start(NodeIndex index) {
     const JobNode& node = plan_.nodes[index];
     world_.set_rates(index, {node.rate, node.rate});
-    if (node.is_holder) world_.hold(index, blob_);
+    if (node.is_corrupt) world_.corrupt(index);
+    if (node.is_holder && !plan_.has_files) world_.hold(index, blob_);
+    if (node.is_holder && plan_.has_files) {
+      for (const BlobRange& file :
+           std::ranges::find(plan_.nodes, false, &JobNode::is_holder)->ranges)
+        world_.hold(index, blob_of(file));
+    }
     if (node.crashes_at) world_.crash(index, job_begin + *node.crashes_at);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
       request_next(index, job_begin + node.start);
@@ -88,7 +106,7 @@ class JobRun {
     const BlobRange range = node.ranges[next_range_[index]++];
     trace(index, fmt::format("Read {:.3f}-{:.3f} MiB at {:.4f}", in_mib(range.begin),
                              in_mib(range.end), to_seconds(at - job_begin)));
-    world_.request(index, blob_,
+    world_.request(index, blob_of(range),
                    node.pattern == ReadPattern::whole ? std::nullopt : std::optional(range), at,
                    [this, index](const SwarmRead& read) { read_over(index, read); });
   }

@@ -11,6 +11,7 @@ struct JobNodeResult {
   std::uint64_t sent_bytes = 0;  ///< control messages included
   bool asked_for_all = false;    ///< one of its readers was not sparse
   SwarmWorld::Traffic traffic;
+  transfer::ExchangeStats stats;
 };
 
 struct JobViolation {

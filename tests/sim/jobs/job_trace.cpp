@@ -4,6 +4,7 @@
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/session/session_message.hpp"
+#include "transfer/waves/node_status.hpp"
 
 #include <fmt/format.h>
 #include <boost/core/demangle.hpp>
@@ -20,6 +21,7 @@ std::string describe_item(const Item& item) {
   const auto add = [&](const char* name, auto value) {
     text += fmt::format(" {}={}", name, static_cast<std::uint64_t>(value));
   };
+  if constexpr (requires { item.tag; }) add("tag", item.tag.bytes[0]);
   if constexpr (requires { item.fetch; }) add("fetch", item.fetch);
   if constexpr (requires { ChunkIndex{item.chunk}; }) add("chunk", item.chunk);
   if constexpr (requires { item.offset; }) add("offset", item.offset);
@@ -47,6 +49,15 @@ std::string describe_datagram(ByteView payload) {
   if (const auto lease = transfer::decode_lease(payload)) {
     return fmt::format("LeaseMessage kind={} chunks=[{},{})", static_cast<int>(lease->kind),
                        lease->run.first, lease->run.end);
+  }
+  if (const auto status = transfer::NodeStatus::decode({}, payload)) {
+    const auto text = [](const auto& place) {
+      return place
+                 ? fmt::format("{}#{}", to_seconds(TimePoint() - place->wave), place->ticket >> 32U)
+                 : "-";
+    };
+    return fmt::format("NodeStatus rate={} slow={} place={} feeds={}", status->rate,
+                       status->is_slow, text(status->place), text(status->feeds));
   }
   return fmt::format("Datagram bytes={}", payload.size());
 }

@@ -26,6 +26,8 @@ These replace a drawn value:
   --uplink=N     of each zone, in node links; 0: unlimited
   --each-held=1  a holder in each zone
   --slow-first=1 slow nodes start 0.5 s before the others
+  --even-starts=1 the nodes start at equal intervals
+  --files=N      all nodes read so many whole files, --at-once=N (3) at a time
   --cross-zone=origin
   --pattern=whole|whole_ranges|interleaved|slice_ranges|slice|header
 The exit status is 1 if a read did not finish or a byte bound was exceeded.
@@ -55,6 +57,9 @@ bool parse_choice(std::string_view name, std::string_view value, JobChoices& cho
   if (name == "--mbit") return set(choices.mbit, 1);
   if (name == "--zones") return set(choices.zones, 1);
   if (name == "--holders") return set(choices.holders, 0);
+  if (name == "--files") return set(choices.files, 1);
+  if (name == "--at-once") return set(choices.files_at_once, 1);
+  if (name == "--even-starts") return choices.are_starts_even = value == "1";
   if (name == "--uplink") return set(choices.uplink, 0);
   if (name == "--each-held") return choices.is_each_zone_held = value == "1";
   if (name == "--cross-zone") return choices.zones_use_origin = value == "origin";

@@ -46,6 +46,9 @@ transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeInd
   own.hash_lanes = config.has_sha_instructions || index % 2 == 0 ? 1 : sha256_lanes_max;
   own.tuning = transfer::Tuning::for_memory(transfer::MemoryScale(config.memory_bytes));
   own.reports_sent_blocks = true;
+  own.sends_status = true;
+  own.link_rate = config.tests_links ? 0 : static_cast<std::uint64_t>(config.node.up);
+  if (config.stated_rates.contains(index)) own.link_rate = config.stated_rates.at(index);
   return own;
 }
 
@@ -401,7 +404,7 @@ void SwarmNode::run(const transfer::SendBlock& send) {
                own->exchange_.relay_sent(world.now(), id, length);
                own->relay_moved();
              } else {
-               own->exchange_.block_sent(world.now(), id);
+               own->exchange_.block_sent(world.now(), id, length);
              }
              own->pump();
            }});

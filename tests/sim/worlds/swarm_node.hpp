@@ -44,6 +44,7 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] const transfer::Exchange& exchange() const { return exchange_; }
   [[nodiscard]] const std::vector<SwarmRead>& reads() const { return reads_; }
   [[nodiscard]] const SwarmWorld::Traffic& traffic() const { return traffic_; }
+  void reset_traffic() { traffic_ = {}; }
 
   // ClusterView.
   [[nodiscard]] std::span<const NodeId> registrar_candidates() const override;

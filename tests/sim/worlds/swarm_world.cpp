@@ -62,6 +62,12 @@ const SwarmWorld::Traffic& SwarmWorld::traffic(NodeIndex node) const {
   return nodes_[node] ? nodes_[node]->traffic() : of_crashed_node;
 }
 
+void SwarmWorld::reset_traffic() {
+  for (const auto& node : nodes_) {
+    if (node) node->reset_traffic();
+  }
+}
+
 void SwarmWorld::check_invariants() const {
   for (const auto& node : nodes_) {
     if (node) node->exchange().check_invariants();

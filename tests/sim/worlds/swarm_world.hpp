@@ -67,6 +67,8 @@ struct SwarmWorldConfig {
   std::vector<SwarmZone> zones{};                       ///< empty: one switch
   std::size_t mesh_members = 0;                         ///< transfer.mesh_members
   bool zones_use_origin = false;                        ///< transfer.cross_zone: origin
+  bool tests_links = false;  ///< otherwise transfer.link_rate states the rate of `node`
+  std::map<NodeIndex, std::uint64_t> stated_rates{};  ///< replaces both for these nodes
 };
 
 /// The bytes [begin, end) of a blob.
@@ -147,6 +149,7 @@ class SwarmWorld {
     [[nodiscard]] std::uint64_t received() const { return from_origin + from_peers; }
   };
   [[nodiscard]] const Traffic& traffic(NodeIndex node) const;
+  void reset_traffic();
   [[nodiscard]] std::uint64_t origin_bytes() const { return links_.sent_bytes(origin_port()); }
   [[nodiscard]] std::uint64_t origin_requests() const { return origin_requests_; }
   /// Beside those: answered 401, or for a token.

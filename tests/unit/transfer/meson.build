@@ -41,6 +41,7 @@ unit_programs += {'transfer': {'sources': files(
   'relay/scarce_test.cpp',
   'relay/wide_stripes_test.cpp',
   'relay/wrong_stripes_test.cpp',
+  'waves/waves_test.cpp',
   'zones/zones_test.cpp',
   'session/frame_test.cpp',
   'session/handshake_test.cpp',

@@ -559,5 +559,14 @@ TEST_SUITE("transfer/relay") {
       CHECK(order.front() == zone_of.at(self));
       CHECK(std::unique(order.begin(), order.end()) - order.begin() == 4);
     }
+
+    // Hops of 0.4.0 split a list without regard to zones.
+    row.set_others(others, true);
+    std::size_t leaving = 0;
+    for (std::uint64_t stripe = 0; stripe < stripes; ++stripe) {
+      for (const auto& [from, to] : copies_of(hop_name(self), row.hops(stripe), 1))
+        leaving += zones.at(from) != zones.at(to) ? 1 : 0;
+    }
+    CHECK(leaving <= stripes * others.size() / 3);
   }
 }

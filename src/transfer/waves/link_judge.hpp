@@ -1,0 +1,73 @@
+// Keeps the rate of this node's link: decides when to test it, and whether the node is slow.
+// Reasons: docs/design/waves.md.
+#pragma once
+
+#include "base/prng.hpp"
+#include "base/timer_table.hpp"
+#include "transfer/waves/link_test.hpp"
+#include "transfer/waves/status_board.hpp"
+
+namespace waggle::transfer {
+
+class LinkJudge {
+ public:
+  /// All references must outlive the object.
+  LinkJudge(const LocalNode& node, const StatusBoard& board, LinkTest& test, OutputQueue& out)
+      : node_(node),
+        board_(board),
+        test_(test),
+        out_(out),
+        prng_(mix_seed(node.config().seed + 1)),
+        rate_(node.config().link_rate) {}
+
+  /// The lower of transfer.max_upload and max_download [bytes/s].
+  void set_limit(std::uint64_t limit);
+  /// This node has fetched for others at this rate for a while [bytes/s].
+  void fetches_at(TimePoint now, std::uint64_t flow);
+  /// Another node's rate has fallen. The cause may be a link that this node shares.
+  void peer_slowed(TimePoint now);
+  void downloads_ended(TimePoint now);
+  /// Due after any of the above, after a change of members or statuses, and at deadline().
+  /// @param may_test  false while a test would disturb
+  void advance(TimePoint now, bool may_test);
+
+  [[nodiscard]] std::optional<TimePoint> deadline() const;
+  /// In bytes per second; 0: unknown. A lossy link counts half: TCP fills it only while it is idle
+  /// and
+  /// round trips are short.
+  [[nodiscard]] std::uint64_t rate() const {
+    return std::min(is_lossy_ ? rate_ / 2 : rate_, limit_);
+  }
+  [[nodiscard]] bool is_slow() const;
+
+ private:
+  enum class Purpose : std::uint8_t {
+    measure,  ///< the result replaces the rate
+    confirm,  ///< with faster nodes only, since slow or busy partners give a low result too
+    check,    ///< whether the link or the origin limits a fetch
+    loss,     ///< whether packets are lost even when no queue is full
+  };
+
+  void plan(TimePoint now, Purpose purpose, Duration delay);
+  void start_test(TimePoint now);
+  void apply(TimePoint now, std::uint64_t result);
+  [[nodiscard]] std::vector<NodeId> choose_partners();
+  [[nodiscard]] std::size_t faster_count() const;
+
+  const LocalNode& node_;
+  const StatusBoard& board_;
+  LinkTest& test_;
+  OutputQueue& out_;
+  Prng prng_;
+  std::uint64_t rate_;
+  std::uint64_t limit_ = UINT64_MAX;
+  std::uint64_t checked_flow_ = 0;
+  bool is_confirmed_ = false, is_lossy_ = false;
+  std::uint32_t attempts_ = 0;  ///< tests in a row that have settled nothing
+  Purpose purpose_ = Purpose::measure;
+  std::optional<TimePoint> test_at_;
+  std::vector<NodeId> partners_;  ///< being dialled
+  TimePoint tested_at_{}, recheck_from_{};
+};
+
+}  // namespace waggle::transfer

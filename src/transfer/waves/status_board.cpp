@@ -1,0 +1,88 @@
+// A rate holds until its node states another. The waves in a status expire unless it is repeated.
+#include "transfer/waves/status_board.hpp"
+
+#include "transfer/map_helpers.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+namespace {
+
+constexpr Duration status_period = std::chrono::seconds(1);
+constexpr Duration status_ttl = std::chrono::seconds(4);
+
+/// Of two estimates of one wave's start, the earlier one had the shorter delay.
+void keep_estimate(std::optional<WavePlace>& place, const std::optional<WavePlace>& known) {
+  if (place && known && !is_earlier_wave(known->wave, place->wave) &&
+      known->wave < place->wave + wave_width / 16)
+    place->wave = known->wave;
+}
+
+}  // namespace
+
+void StatusBoard::members_changed() {
+  has_old_members_ =
+      std::ranges::any_of(node_.view().registrar_candidates(), [&](const NodeId& member) {
+        return member != node_.id() && !node_.view().knows_ranges(member);
+      });
+}
+
+void StatusBoard::heard(TimePoint now, const NodeId& from, NodeStatus status) {
+  if (from == node_.id() || !node_.view().is_live(from)) return;
+  Entry& entry = others_[from];
+  keep_estimate(status.place, entry.status.place);
+  keep_estimate(status.feeds, entry.status.feeds);
+  is_changed_ = is_changed_ || status != entry.status;
+  entry = {status, now};
+}
+
+void StatusBoard::publish(TimePoint now, const NodeStatus& status) {
+  const bool is_new = std::exchange(own_, status) != status;
+  if (!is_new && (now - sent_at_ < status_period || !(own_.place || own_.feeds))) return;
+  sent_at_ = now;
+  is_changed_ = is_changed_ || is_new;
+  for (auto& [node, entry] : others_) {
+    if (now - entry.heard < status_ttl || !(entry.status.place || entry.status.feeds)) continue;
+    entry.status = {entry.status.rate, entry.status.is_slow};
+    is_changed_ = true;
+  }
+  if (node_.is_cluster_large()) {
+    for (const auto& [id, session] : out_.sessions().all()) tell(now, session.peer);
+  } else {
+    for (const NodeId& member : node_.view().registrar_candidates()) tell(now, member);
+  }
+}
+
+void StatusBoard::tell(TimePoint now, const NodeId& node) {
+  if (node_.config().sends_status && node != node_.id() && !node.is_zero() &&
+      node_.view().knows_ranges(node))
+    out_.emit(SendClaim{node, own_.encode(now)});
+}
+
+const NodeStatus& StatusBoard::of(const NodeId& node) const {
+  static constexpr NodeStatus unknown;
+  const Entry* entry = find_in(others_, node);
+  return entry == nullptr ? unknown : entry->status;
+}
+
+bool StatusBoard::has_waves() const {
+  return node_.config().sends_status && !has_old_members_ && !node_.is_cluster_large() &&
+         out_.sessions().find(group_session) == nullptr;
+}
+
+WaveOrder StatusBoard::order_by_rate(const NodeStatus& other) const {
+  if (own_.is_slow && (!other.is_slow || is_clearly_faster(other.rate, own_.rate)))
+    return WaveOrder::earlier;
+  if (other.is_slow && (!own_.is_slow || is_clearly_faster(own_.rate, other.rate)))
+    return WaveOrder::later;
+  return WaveOrder::same;
+}
+
+WaveOrder StatusBoard::order(const NodeStatus& other) const {
+  if (const WaveOrder by_rate = order_by_rate(other); by_rate != WaveOrder::same) return by_rate;
+  if (is_ahead(other.place, own_.place)) return WaveOrder::earlier;
+  return is_ahead(own_.place, other.place) ? WaveOrder::later : WaveOrder::same;
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,134 @@
+// The status is updated ten times a second while the node downloads or sends.
+#include "transfer/waves/wave_keeper.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+namespace {
+
+constexpr Duration wave_tick = std::chrono::milliseconds(100);
+/// A client's pause between two files does not end its node's wave.
+constexpr Duration wave_gap_max = std::chrono::seconds(1);
+constexpr Duration uplink_sample_time = std::chrono::milliseconds(300);
+/// Two nodes that relay to each other use half of their uplinks, and three use two thirds.
+constexpr double full_uplink_share = 0.6;
+
+}  // namespace
+
+void WaveKeeper::set_limits(std::uint64_t upload, std::uint64_t download) {
+  judge_.set_limit(
+      std::min(upload > 0 ? upload : UINT64_MAX, download > 0 ? download : UINT64_MAX));
+  wake(read_at_);  // any past time makes it due
+}
+
+void WaveKeeper::heard(TimePoint now, const NodeId& from, const NodeStatus& status) {
+  if (!node_.config().sends_status) return;
+  const std::uint64_t before = board_.of(from).rate;
+  if (status.rate > 0 && !status.is_slow && is_clearly_faster(before, status.rate))
+    judge_.peer_slowed(now);
+  board_.heard(now, from, status);
+  if (status.rate != before) wake(now);
+}
+
+void WaveKeeper::received(TimePoint now, std::uint64_t bytes) {
+  test_.count_received(bytes);
+  received_.add(now, bytes);
+}
+
+void WaveKeeper::sent(TimePoint now, const NodeId& to, std::uint64_t bytes) {
+  test_.count_sent(bytes);
+  if (!node_.config().sends_status) return;
+  if (sent_.empty() && !status_.feeds) sent_since_ = now;
+  sent_[to] += bytes;
+  if (!update_at_) update_at_ = now + wave_tick;
+}
+
+void WaveKeeper::wake(TimePoint now) {
+  if (node_.config().sends_status && !began_) update_at_ = now;
+}
+
+void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
+  const auto flow = static_cast<std::uint64_t>(received_.at(now));
+  if (!activity.fetches_for_others || !began_ || 3 * flow >= 2 * judge_.rate())
+    fetching_since_ = now;
+  if (now - fetching_since_ >= wave_gap_max) judge_.fetches_at(now, flow);
+  if (!began_ || flow >= judge_.rate() / 2) used_until_ = now + wave_gap_max;
+  if (activity.is_fetching) fetched_at_ = now;
+  update_wave(now, activity);
+  update_feeds(now);
+  // A reader of a few ranges would notice a test.
+  judge_.advance(now,
+                 !node_.view().is_paused(now) && (activity.reads_whole || !activity.reads_ranges));
+  status_.rate = judge_.rate();
+  status_.is_slow = judge_.is_slow();
+  status_.is_fetching = status_.feeds && now - fetched_at_ < wave_gap_max;
+  board_.publish(now, board_.has_waves() ? status_ : NodeStatus{status_.rate, status_.is_slow});
+  update_at_.reset();
+  if (began_ || status_.feeds || !sent_.empty() || activity.reads_ranges)
+    update_at_ = node_.shared_wake_up(now, wave_tick);
+}
+
+void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
+  if (activity.reads_whole) {
+    read_at_ = now;
+    if (!began_) {
+      began_ = lagged_at_ = now;
+      status_.place = {now};
+    }
+  } else if (began_ && now - read_at_ >= wave_gap_max) {
+    began_.reset();
+    status_.place.reset();
+    judge_.downloads_ended(now);
+  }
+  if (!began_) return;
+  for (const auto& [node, entry] : board_.others()) {
+    const NodeStatus& other = entry.status;
+    if (other.place && other.place->wave > *began_ - wave_width &&
+        board_.order_by_rate(other) == WaveOrder::same)
+      status_.place->wave = std::min(status_.place->wave, other.place->wave);
+  }
+  update_ticket(now, activity);
+}
+
+// As in Lamport's bakery, equal numbers are ordered by id.
+void WaveKeeper::update_ticket(TimePoint now, const NodeActivity& activity) {
+  WavePlace& place = *status_.place;
+  if (activity.follows) followed_at_ = now;
+  if (!activity.followed || activity.must_follow ||
+      static_cast<double>(activity.lag_bytes) > received_.at(now) * to_seconds(wave_width / 4))
+    lagged_at_ = now;
+  if (now - lagged_at_ >= wave_gap_max) {  // it has caught up
+    place = {*activity.followed};
+    lagged_at_ = now;
+  } else if (now - followed_at_ >= wave_gap_max) {
+    place.ticket = 0;
+  } else if (activity.follows && place.ticket == 0) {
+    std::uint64_t number = 0;
+    for (const auto& [node, entry] : board_.others()) {
+      if (entry.status.place) number = std::max(number, entry.status.place->ticket >> 32U);
+    }
+    place.ticket = (number + 1) << 32U | hop_name(node_.id());
+  }
+}
+
+void WaveKeeper::update_feeds(TimePoint now) {
+  if (now - sent_since_ < uplink_sample_time) return;
+  std::uint64_t total = 0;
+  for (const auto& [node, bytes] : sent_) total += bytes;
+  const double capacity = static_cast<double>(judge_.rate()) * to_seconds(now - sent_since_);
+  const double share = status_.feeds ? full_uplink_share * 2 / 3 : full_uplink_share;
+  std::optional<WavePlace> feeds;
+  if (capacity > 0 && static_cast<double>(total) >= share * capacity) {
+    for (const auto& [node, bytes] : sent_) {
+      const NodeStatus& taker = board_.of(node);
+      if (taker.is_slow != status_.is_slow || 4 * sent_.size() * bytes < total) continue;
+      if (!feeds || is_ahead(taker.place, feeds)) feeds = taker.place;
+    }
+  }
+  if (!feeds || !status_.feeds || is_ahead(feeds, status_.feeds) || is_ahead(status_.feeds, feeds))
+    status_.feeds = feeds;
+  sent_.clear();
+  sent_since_ = now;
+}
+
+}  // namespace waggle::transfer

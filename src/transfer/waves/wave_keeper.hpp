@@ -1,0 +1,73 @@
+// Derives this node's status from what all its swarms do: its wave, and the wave that it feeds.
+// Reasons: docs/design/waves.md.
+#pragma once
+
+#include "transfer/precedence/recent_rate.hpp"
+#include "transfer/waves/link_judge.hpp"
+
+#include <map>
+
+namespace waggle::transfer {
+
+/// The sum over a node's swarms.
+struct NodeActivity {
+  bool reads_whole = false, reads_ranges = false;
+  bool is_fetching = false, fetches_for_others = false;
+  bool follows = false;                 ///< see WavePlan::is_following
+  bool must_follow = false;             ///< however small its lag is
+  std::optional<TimePoint> followed{};  ///< the wave that relays the same blobs
+  std::uint64_t lag_bytes = 0;          ///< what the nodes ahead have and this one lacks
+};
+
+class WaveKeeper {
+ public:
+  /// All must outlive the object.
+  WaveKeeper(const LocalNode& node, StatusBoard& board, OutputQueue& out)
+      : node_(node), board_(board), test_(out), judge_(node, board, test_, out) {}
+
+  /// transfer.max_upload and max_download [bytes/s]; 0: none.
+  void set_limits(std::uint64_t upload, std::uint64_t download);
+  void heard(TimePoint now, const NodeId& from, const NodeStatus& status);
+  [[nodiscard]] LinkTest& test() { return test_; }
+  /// Payload from a peer or an origin.
+  void received(TimePoint now, std::uint64_t bytes);
+  void sent(TimePoint now, const NodeId& to, std::uint64_t bytes);
+  /// Makes update() due, unless it runs periodically at present.
+  void wake(TimePoint now);
+  /// A swarm has found nodes ahead of this one.
+  void follows(TimePoint now) {
+    if (status_.place && status_.place->ticket == 0) update_at_ = now;
+  }
+  /// Due at deadline().
+  void update(TimePoint now, const NodeActivity& activity);
+
+  [[nodiscard]] std::optional<TimePoint> deadline() const {
+    return earliest(update_at_, judge_.deadline());
+  }
+  /// True if the downlink is at least half full, so that another source would gain little.
+  [[nodiscard]] bool is_link_full(TimePoint now) const {
+    return status_.rate > 0 && received_.at(now) >= static_cast<double>(status_.rate) / 2;
+  }
+  /// True if it was so within the last second, or the downloads have just begun.
+  [[nodiscard]] bool is_link_used(TimePoint now) const { return now < used_until_; }
+
+ private:
+  void update_wave(TimePoint now, const NodeActivity& activity);
+  void update_ticket(TimePoint now, const NodeActivity& activity);
+  void update_feeds(TimePoint now);
+
+  const LocalNode& node_;
+  StatusBoard& board_;
+  LinkTest test_;
+  LinkJudge judge_;
+  NodeStatus status_;
+  RecentRate received_;
+  std::optional<TimePoint> update_at_;
+  std::optional<TimePoint> began_;  ///< this node's present run of downloads
+  TimePoint read_at_{}, followed_at_{}, lagged_at_{}, used_until_{}, fetched_at_{},
+      fetching_since_{};
+  std::map<NodeId, std::uint64_t> sent_;  ///< bytes since `sent_since_`
+  TimePoint sent_since_{};
+};
+
+}  // namespace waggle::transfer
