@@ -659,9 +659,8 @@ void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes,
   Swarm* found = impl_->wake(fetch);
   const SwarmFetch* running =
       found == nullptr ? nullptr : found->state().fetches.find_running(fetch);
-  // Bytes that have waited in the socket say nothing about the link's present rate.
-  if (running != nullptr && !is_behind)
-    impl_->context.waves.received(now, bytes - std::min(bytes, running->received));
+  if (running != nullptr)
+    impl_->context.waves.received(now, bytes - std::min(bytes, running->received), is_behind);
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
   impl_->segments.received(now, fetch, bytes, is_behind);
   impl_->settle(now);

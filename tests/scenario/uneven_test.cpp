@@ -252,8 +252,10 @@ TEST_SUITE("scenario/uneven") {
       second.is_corrupt = trouble == 1;
       second.rate *= trouble == 2 ? 0.1 : 0.99;
       job.run();
-      CHECK(job.slowest <= 1.5);
-      CHECK(job.from_origin() <= 1.2);
+      // The corrupt node still takes half of the first node's uplink.
+      CHECK(job.slowest <= (second.is_corrupt ? 2 : 1.5));
+      // What the faulty node has fetched may be lost.
+      CHECK(job.from_origin() - UnevenJob::copies(job.result.nodes[1].traffic.from_origin) <= 1.2);
     }
   }
 

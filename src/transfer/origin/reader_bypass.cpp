@@ -80,7 +80,8 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
                                       ? tuning_.queued_segment_factor
                                       : 2);
   // The nodes ahead see stripes arrive, and a follower only whole chunks.
-  if (sources_.is_link_full() && !reader.lazy) return 2 * readers_.patience();
+  if ((sources_.is_link_full() || sources_.is_following()) && !reader.lazy)
+    return 2 * readers_.patience();
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
     return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&

@@ -74,7 +74,8 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   // While stripes come, a holder that has no room for this node yet has not failed.
   if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
   if (is_link_full_) return false;
-  const bool is_crowded = candidates_.wanters_outnumber_holders(peers_.availability().complete());
+  const bool is_crowded = candidates_.is_following() ||
+                          candidates_.wanters_outnumber_holders(peers_.availability().complete());
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
   return !list_.is_awaited(now) && !does_holder_answer(now);

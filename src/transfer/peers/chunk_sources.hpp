@@ -66,6 +66,7 @@ class ChunkSources {
     return candidates_.is_named_by_faster(chunk);
   }
   [[nodiscard]] bool is_node_slow() const { return candidates_.board().own().is_slow; }
+  [[nodiscard]] bool is_following() const { return candidates_.is_following(); }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }

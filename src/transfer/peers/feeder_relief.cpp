@@ -16,7 +16,27 @@ bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
          (session != nullptr && now < session->feeds_until);
 }
 
+// The others of its relay wait for its stripes, so its uplink is the fullest.
+bool FeederRelief::is_first_ahead(const SwarmPeer& peer, ChunkIndex chunk) const {
+  const auto relays_ahead = [this](const SwarmPeer& other) {
+    if (other.order != WaveOrder::earlier || other.all || other.is_spared || !other.counted)
+      return false;
+    const NodeStatus& status = candidates_.board().of(other.node);
+    return status.place && status.place->ticket == 0 && !status.is_fetching;
+  };
+  if (!relays_ahead(peer)) return false;
+  bool has_others = false;
+  for (const auto& [node, other] : peers_.all()) {
+    if (node == peer.node || !relays_ahead(other)) continue;
+    if (other.has(chunk)) return false;
+    has_others = true;
+  }
+  return has_others;
+}
+
 bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
+  if (is_first_ahead(peer, chunk))
+    return now - progress_.last_from_peer() < std::max(timer_.beat() / 2, timer_.quiet_time());
   const bool is_sole = peers_.availability().count(chunk) == 1;
   // A segment's only source is its feeder, also before a signature has shown that.
   const bool is_feeder = feeds(now, peer) || (is_sole && blob_.is_provisional());

@@ -33,6 +33,8 @@ class FeederRelief {
   [[nodiscard]] bool spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
 
  private:
+  /// True if the peer is the first of a relay ahead to have the chunk.
+  [[nodiscard]] bool is_first_ahead(const SwarmPeer& peer, ChunkIndex chunk) const;
   [[nodiscard]] bool feeds(TimePoint now, const SwarmPeer& peer) const;
 
   const LocalNode& node_;

@@ -104,7 +104,8 @@ void HaveBatcher::announce(TimePoint now, const NodeId& node,
   };
   HaveMessage message{.tag = blob_.tag(), .chunks = {}};
   for (const ChunkIndex chunk : chunks) {
-    if (peer.has(chunk) && !is_hurried_ && !is_fetcher(chunk)) continue;
+    // A follower watches how fast this node advances.
+    if (peer.has(chunk) && !is_hurried_ && !peer.is_outside() && !is_fetcher(chunk)) continue;
     message.chunks.push_back(chunk);
     if (message.chunks.size() < have_chunks_max) continue;
     out_.send(peer.session, message);

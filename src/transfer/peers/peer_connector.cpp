@@ -51,25 +51,30 @@ void PeerConnector::connect_far_holder(TimePoint now) {
   if (best != nullptr && peers_.outgoing_count() < peers_.outgoing_max()) connect(now, *best);
 }
 
-void PeerConnector::connect_predecessor(TimePoint now) {
+void PeerConnector::connect_predecessors(TimePoint now) {
+  if (!candidates_.board().has_waves()) return;
   candidates_.refresh_row();
-  const auto node = candidates_.waves().predecessor();
-  if (!node || !is_eligible(now, *node, *candidates_.find(*node)) ||
-      !candidates_.is_in_reach(*node))
-    return;
-  if (peers_.outgoing_count() >= peers_.outgoing_max()) {
-    const auto idle = std::ranges::find_if(peers_.all(), [&](const auto& entry) {
-      const SwarmPeer& peer = entry.second;
-      return peer.outgoing && peer.is_spared && assembler_.downloads().active_of(peer.session) == 0;
-    });
-    if (idle == peers_.all().end()) return;
-    drop(now, NodeId(idle->first), true);
+  const std::vector<NodeId>& nodes = candidates_.waves().predecessors();
+  const auto is_spare = [&](const auto& entry) {
+    const SwarmPeer& peer = entry.second;
+    return peer.outgoing && (peer.is_spared || peer.order != WaveOrder::earlier) &&
+           std::ranges::count(nodes, peer.node) == 0 &&
+           assembler_.downloads().active_of(peer.session) == 0;
+  };
+  for (const NodeId& node : nodes) {
+    if (!is_eligible(now, node, *candidates_.find(node)) || !candidates_.is_in_reach(node))
+      continue;
+    if (peers_.outgoing_count() >= peers_.outgoing_max()) {
+      const auto spare = std::ranges::find_if(peers_.all(), is_spare);
+      if (spare == peers_.all().end()) return;
+      drop(now, NodeId(spare->first), true);
+    }
+    connect(now, node);
   }
-  connect(now, *node);
 }
 
 void PeerConnector::fill(TimePoint now, bool spares_holders) {
-  connect_predecessor(now);
+  connect_predecessors(now);
   if (!spares_holders) connect_far_holder(now);
   const std::size_t used = peers_.outgoing_count() + (spares_holders ? 1 : 0);  // one for later
   if (used >= peers_.outgoing_max()) return;
@@ -173,7 +178,11 @@ void PeerConnector::closed(TimePoint now, SessionId session, const NodeId& node)
   drop(now, node, false);
   // Nodes listen for segments that they may never read, and must not stay hops after that.
   if (blob_.is_provisional()) return candidates_.remove(node);
-  if (candidates_.find(node) != nullptr) candidates_.retry_at(node, now + tuning().suspended_for);
+  // Followers change their peers as the chain forms.
+  const bool is_in_chain = candidates_.order_of(node) != WaveOrder::same;
+  if (candidates_.find(node) != nullptr)
+    candidates_.retry_at(
+        node, now + (is_in_chain ? tuning().reconnect_after / 10 : tuning().suspended_for));
 }
 
 void PeerConnector::banned(TimePoint now, const NodeId& node) {

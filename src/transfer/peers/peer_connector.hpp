@@ -59,7 +59,7 @@ class PeerConnector {
   void suspend(TimePoint now, const NodeId& node);
 
  private:
-  void connect_predecessor(TimePoint now);
+  void connect_predecessors(TimePoint now);
   void connect_far_holder(TimePoint now);
   [[nodiscard]] bool is_eligible(TimePoint now, const NodeId& node,
                                  const PeerCandidate& candidate) const;

@@ -6,7 +6,6 @@
 namespace waggle::transfer {
 
 void Downlink::received(TimePoint now, std::uint64_t bytes, bool is_from_peer, bool is_prefetch) {
-  received_bytes_ += bytes;
   if (is_from_peer) peers_.add(now, bytes);
   (is_prefetch ? prefetch_ : readers_).add(now, bytes);
 }

@@ -16,7 +16,6 @@ class Downlink {
       : holders_(holders), trial_(tuning) {}
 
   void received(TimePoint now, std::uint64_t bytes, bool is_from_peer, bool is_prefetch);
-  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   /// True while the peers together are not slow beside one connection to that origin.
   [[nodiscard]] bool is_busy(TimePoint now, const content::OriginPace& origin) const;
   /// True if a good part of what peers send is for other swarms than the one with this flow.
@@ -32,7 +31,6 @@ class Downlink {
  private:
   const SwarmTuning::SlowHolders& holders_;
   RecentRate peers_, readers_, prefetch_;
-  std::uint64_t received_bytes_ = 0;
   PauseTrial trial_;
 };
 

@@ -375,7 +375,7 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 void Swarm::tick(TimePoint now) {
   // One blob among many says too little about whether this node is slow. Older nodes report that.
   state_.held.report_received(blob().is_provisional() || state_.candidates.board().has_waves()
-                                  ? downlink_.received_bytes() - link_bytes_before_
+                                  ? waves_.received_bytes() - link_bytes_before_
                                   : state_.progress.received_bytes());
   state_.readers.tick();
   if (now - state_.progress.last() >= state_.progress.beat()) state_.readers.stalled();

@@ -50,7 +50,10 @@ class Swarm {
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
+    origin_.handover.update(now);
+    const bool is_unwanted = origin_.handover.blocks_claims();
     origin_.extents.granted(now, extent, attempt);
+    if (is_unwanted) state_.held.release(now, extent);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
   void trio_unreachable(TimePoint now);
@@ -140,7 +143,7 @@ class Swarm {
   TimePoint tick_at_;
   TimePoint holders_at_{};
   RecentRate from_peers_;
-  const std::uint64_t link_bytes_before_ = downlink_.received_bytes();
+  const std::uint64_t link_bytes_before_ = waves_.received_bytes();
   std::optional<TimePoint> close_at_;
   bool prefetches_ = false;
   std::uint32_t sparse_reads_ = 0;

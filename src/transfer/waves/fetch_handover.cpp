@@ -37,8 +37,9 @@ void FetchHandover::update(TimePoint now) {
   const bool is_supplied =
       keeper_.is_link_used(now) &&
       (now - progress_.last() < 2 * handover_time || keeper_.is_link_full(now));
-  is_deferring_ =
-      (has_faster || has_earlier) && (is_supplied || handed_over_at_ > now - handover_time);
+  // Two nodes cannot tell whose link is the slow one. That is left to the registrars' comparison.
+  is_deferring_ = (has_faster || (has_earlier && board.others().size() > 1)) &&
+                  (is_supplied || handed_over_at_ > now - handover_time);
 }
 
 }  // namespace waggle::transfer

@@ -9,6 +9,7 @@ namespace waggle::transfer {
 
 namespace {
 
+constexpr std::size_t chained_slow_nodes_max = 16;
 constexpr Duration status_period = std::chrono::seconds(1);
 constexpr Duration status_ttl = std::chrono::seconds(4);
 
@@ -34,6 +35,8 @@ void StatusBoard::heard(TimePoint now, const NodeId& from, NodeStatus status) {
   keep_estimate(status.place, entry.status.place);
   keep_estimate(status.feeds, entry.status.feeds);
   is_changed_ = is_changed_ || status != entry.status;
+  slow_others_ += status.is_slow ? 1 : 0;
+  slow_others_ -= entry.status.is_slow ? 1 : 0;
   entry = {status, now};
 }
 
@@ -67,11 +70,12 @@ const NodeStatus& StatusBoard::of(const NodeId& node) const {
 }
 
 bool StatusBoard::has_waves() const {
-  return node_.config().sends_status && !has_old_members_ && !node_.is_cluster_large() &&
-         out_.sessions().find(group_session) == nullptr;
+  return node_.config().sends_status && node_.config().relays && !has_old_members_ &&
+         !node_.is_cluster_large() && out_.sessions().find(group_session) == nullptr;
 }
 
 WaveOrder StatusBoard::order_by_rate(const NodeStatus& other) const {
+  if (slow_others_ + (own_.is_slow ? 1 : 0) > chained_slow_nodes_max) return WaveOrder::same;
   if (own_.is_slow && (!other.is_slow || is_clearly_faster(other.rate, own_.rate)))
     return WaveOrder::earlier;
   if (other.is_slow && (!own_.is_slow || is_clearly_faster(own_.rate, other.rate)))
@@ -81,6 +85,8 @@ WaveOrder StatusBoard::order_by_rate(const NodeStatus& other) const {
 
 WaveOrder StatusBoard::order(const NodeStatus& other) const {
   if (const WaveOrder by_rate = order_by_rate(other); by_rate != WaveOrder::same) return by_rate;
+  // A node that is done must not push its last chunks to the followers.
+  if (!own_.place && other.place && other.place->ticket > 0) return WaveOrder::later;
   if (is_ahead(other.place, own_.place)) return WaveOrder::earlier;
   return is_ahead(own_.place, other.place) ? WaveOrder::later : WaveOrder::same;
 }

@@ -46,7 +46,10 @@ class StatusBoard {
   }
 
   void members_changed();
-  void member_gone(const NodeId& node) { others_.erase(node); }
+  void member_gone(const NodeId& node) {
+    slow_others_ -= of(node).is_slow ? 1 : 0;
+    others_.erase(node);
+  }
   void heard(TimePoint now, const NodeId& from, NodeStatus status);
   /// Sends the status if it has changed, and each second while it names a wave.
   void publish(TimePoint now, const NodeStatus& status);
@@ -62,7 +65,7 @@ class StatusBoard {
   [[nodiscard]] bool has_old_members() const { return has_old_members_; }
   /// False if the nodes could not agree on waves, or multicast reaches them all anyway.
   [[nodiscard]] bool has_waves() const;
-  /// Slow nodes come after all others.
+  /// Slow nodes come after all others, unless they are too many for a chain.
   [[nodiscard]] WaveOrder order_by_rate(const NodeStatus& other) const;
   [[nodiscard]] WaveOrder order(const NodeStatus& other) const;
 
@@ -73,6 +76,7 @@ class StatusBoard {
   TimePoint sent_at_{};
   std::map<NodeId, Entry> others_;
   bool has_old_members_ = false;
+  std::size_t slow_others_ = 0;
   bool is_changed_ = false;
 };
 

@@ -6,32 +6,73 @@
 namespace waggle::transfer {
 namespace {
 
-constexpr std::size_t overtaken_chunks = 4;
+constexpr std::size_t clear_lead_chunks = 4;
+constexpr Duration held_back_max = std::chrono::seconds(1);
 constexpr Duration supplier_silence_max =
-    std::chrono::seconds(5);  // less than a follower's readers wait
+    std::chrono::seconds(4);  // less than a follower's readers wait
 
 }  // namespace
 
-void SupplierChoice::update(TimePoint now) {
-  candidates_.refresh_row();
-  const auto rank_of = [&](const SwarmPeer& peer) {
-    const bool is_overtaken =
-        peer.counted && !peer.all && peer.have.count() + overtaken_chunks <= blob_.have().count();
-    return peer.banned || !peer.is_in_reach || is_overtaken ? std::nullopt
-                                                            : candidates_.supplier_rank(peer.node);
-  };
+std::optional<SupplierRank> SupplierChoice::rank_of(const SwarmPeer& peer) const {
+  return peer.banned || !peer.is_in_reach ? std::nullopt : candidates_.supplier_rank(peer.node);
+}
+
+std::optional<SupplierRank> SupplierChoice::best_rank(
+    const std::optional<SupplierRank>& above) const {
   std::optional<SupplierRank> best;
-  if (candidates_.is_following() && keeper_.is_link_used(now) &&
-      (now - progress_.last_from_peer() < supplier_silence_max ||
-       candidates_.board().own().is_slow)) {
-    for (const auto& [node, peer] : peers_.all()) {
-      const auto rank = rank_of(peer);
-      if (rank && (!best || best->is_worse_than(*rank))) best = rank;
-    }
-  }
   for (const auto& [node, peer] : peers_.all()) {
-    const auto rank = best ? rank_of(peer) : std::nullopt;
-    peers_.set_role(node, candidates_.order_of(node), rank && rank->is_worse_than(*best));
+    const auto rank = rank_of(peer);
+    if (rank && (!above || rank->is_worse_than(*above)) && (!best || best->is_worse_than(*rank)))
+      best = rank;
+  }
+  return best;
+}
+
+std::size_t SupplierChoice::chunks_of(const SupplierRank& least) const {
+  std::size_t most = 0;
+  for (const auto& [node, peer] : peers_.all()) {
+    const auto rank = rank_of(peer);
+    if (rank && !rank->is_worse_than(least))
+      most = std::max<std::size_t>(most, peer.all ? blob_.have().size() : peer.have.count());
+  }
+  return most;
+}
+
+// Only the node just behind a weak link passes it. If all did, they would overrun the first node.
+std::optional<SupplierRank> SupplierChoice::choose(TimePoint now) {
+  const auto best = candidates_.is_following() ? best_rank(std::nullopt) : std::nullopt;
+  const auto second = best ? best_rank(best) : std::nullopt;
+  if (!second) {
+    supplied_at_ = now;
+    return std::nullopt;
+  }
+  const std::size_t offered = chunks_of(*best);
+  const std::size_t before = std::exchange(offered_chunks_, offered);
+  if (offered > before) keeper_.offered(now, (offered - before) * blob_.layout().chunk_bytes());
+
+  const bool is_full = keeper_.is_link_full(now);
+  const bool has_lead = offered >= std::min<std::size_t>(blob_.have().size(),
+                                                         blob_.have().count() + clear_lead_chunks);
+  const bool falls_behind =
+      chunks_of(*second) >= offered + clear_lead_chunks && !keeper_.do_suppliers_advance(now);
+  const bool is_held_back = has_lead ? !is_full : falls_behind && (!is_full || now < passes_until_);
+  if (!is_held_back) supplied_at_ = now;
+  if (now - supplied_at_ >= held_back_max)
+    passes_until_ = now + (has_lead ? 2 * held_back_max : held_back_max / 4);
+
+  const bool is_silent = now - progress_.last_from_peer() >= supplier_silence_max;
+  if (is_full ? is_silent && !candidates_.board().own().is_slow
+              : is_silent || now - supplied_at_ >= 2 * held_back_max)
+    return std::nullopt;
+  return now < passes_until_ ? second : best;
+}
+
+void SupplierChoice::update(TimePoint now) {
+  if (candidates_.board().has_waves()) candidates_.refresh_row();
+  const auto least = choose(now);
+  for (const auto& [node, peer] : peers_.all()) {
+    const auto rank = least ? rank_of(peer) : std::nullopt;
+    peers_.set_role(node, candidates_.order_of(node), rank && rank->is_worse_than(*least));
   }
 }
 
@@ -39,6 +80,7 @@ void SupplierChoice::report_lag(NodeActivity& activity) const {
   if (!candidates_.is_following()) return;
   const StatusBoard& board = candidates_.board();
   activity.follows = true;
+  activity.chunk_bytes = std::max(activity.chunk_bytes, blob_.layout().chunk_bytes());
   // A holder's blocks are taken in rotation, and a new taker in mid-blob would leave gaps.
   if (candidates_.has_holders()) activity.must_follow = true;
   const std::size_t level = blob_.have().count() + 1;  // one chunk is always under way

@@ -15,7 +15,7 @@ class SupplierChoice {
  public:
   /// All must outlive the object.
   SupplierChoice(const BlobState& blob, CandidateSet& candidates, PeerSet& peers,
-                 const TransferProgress& progress, const WaveKeeper& keeper)
+                 const TransferProgress& progress, WaveKeeper& keeper)
       : blob_(blob), candidates_(candidates), peers_(peers), progress_(progress), keeper_(keeper) {}
 
   /// Sets the role of each peer. Due when peers or statuses have changed, and at each tick.
@@ -24,11 +24,24 @@ class SupplierChoice {
   void report_lag(NodeActivity& activity) const;
 
  private:
+  /// Empty for a peer that is no supplier.
+  [[nodiscard]] std::optional<SupplierRank> rank_of(const SwarmPeer& peer) const;
+  /// Of all suppliers, or of those that are worse than `above`.
+  [[nodiscard]] std::optional<SupplierRank> best_rank(
+      const std::optional<SupplierRank>& above) const;
+  /// The most chunks that a supplier of at least this rank has.
+  [[nodiscard]] std::size_t chunks_of(const SupplierRank& least) const;
+  /// The worst rank that may be asked; empty: any.
+  [[nodiscard]] std::optional<SupplierRank> choose(TimePoint now);
+
   const BlobState& blob_;
   CandidateSet& candidates_;
   PeerSet& peers_;
   const TransferProgress& progress_;
-  const WaveKeeper& keeper_;
+  WaveKeeper& keeper_;
+  TimePoint supplied_at_ = blob_.began();
+  TimePoint passes_until_{};  ///< the second best suppliers are asked too
+  std::size_t offered_chunks_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -9,6 +9,9 @@ namespace {
 constexpr Duration wave_tick = std::chrono::milliseconds(100);
 /// A client's pause between two files does not end its node's wave.
 constexpr Duration wave_gap_max = std::chrono::seconds(1);
+/// A follower passes a chunk on after it has received, verified and announced it.
+constexpr Duration hop_overhead = std::chrono::milliseconds(15);
+constexpr Duration chain_delay_max = std::chrono::milliseconds(2500);
 constexpr Duration uplink_sample_time = std::chrono::milliseconds(300);
 /// Two nodes that relay to each other use half of their uplinks, and three use two thirds.
 constexpr double full_uplink_share = 0.6;
@@ -26,13 +29,19 @@ void WaveKeeper::heard(TimePoint now, const NodeId& from, const NodeStatus& stat
   const std::uint64_t before = board_.of(from).rate;
   if (status.rate > 0 && !status.is_slow && is_clearly_faster(before, status.rate))
     judge_.peer_slowed(now);
+  // A crowd joins as a whole, although its nodes have measured different rates.
+  if (const auto& place = board_.of(from).place;
+      place && place->ticket > 0 && status.place && status.place->ticket == 0 &&
+      is_earlier_wave(status.place->wave, place->wave) && !joins_)
+    joins_ = wave_for_crowd(chunk_bytes_ * 3 / 2);
   board_.heard(now, from, status);
   if (status.rate != before) wake(now);
 }
 
-void WaveKeeper::received(TimePoint now, std::uint64_t bytes) {
-  test_.count_received(bytes);
+void WaveKeeper::received(TimePoint now, std::uint64_t bytes, bool has_waited) {
+  if (!has_waited) test_.count_received(bytes);
   received_.add(now, bytes);
+  received_bytes_ += bytes;
 }
 
 void WaveKeeper::sent(TimePoint now, const NodeId& to, std::uint64_t bytes) {
@@ -77,6 +86,7 @@ void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
     }
   } else if (began_ && now - read_at_ >= wave_gap_max) {
     began_.reset();
+    joins_.reset();
     status_.place.reset();
     judge_.downloads_ended(now);
   }
@@ -94,12 +104,16 @@ void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
 void WaveKeeper::update_ticket(TimePoint now, const NodeActivity& activity) {
   WavePlace& place = *status_.place;
   if (activity.follows) followed_at_ = now;
+  chunk_bytes_ = activity.chunk_bytes;
+  const auto wave = joins_ ? std::exchange(joins_, std::nullopt) : wave_for_crowd(chunk_bytes_);
   if (!activity.followed || activity.must_follow ||
       static_cast<double>(activity.lag_bytes) > received_.at(now) * to_seconds(wave_width / 4))
     lagged_at_ = now;
   if (now - lagged_at_ >= wave_gap_max) {  // it has caught up
     place = {*activity.followed};
     lagged_at_ = now;
+  } else if (wave) {
+    place = {*wave};
   } else if (now - followed_at_ >= wave_gap_max) {
     place.ticket = 0;
   } else if (activity.follows && place.ticket == 0) {
@@ -109,6 +123,34 @@ void WaveKeeper::update_ticket(TimePoint now, const NodeActivity& activity) {
     }
     place.ticket = (number + 1) << 32U | hop_name(node_.id());
   }
+}
+
+std::optional<TimePoint> WaveKeeper::wave_for_crowd(std::uint64_t chunk_bytes) const {
+  if (!status_.place || status_.place->ticket == 0 || status_.is_slow || status_.rate == 0)
+    return std::nullopt;
+  std::optional<TimePoint> lead;
+  std::vector<TimePoint> starts{status_.place->wave};
+  for (const auto& [node, entry] : board_.others()) {
+    const auto& place = entry.status.place;
+    if (!place || entry.status.is_slow) continue;
+    if (place->ticket > 0) {
+      starts.push_back(place->wave);
+    } else if (is_earlier_wave(place->wave, status_.place->wave)) {
+      lead = std::max(lead, std::optional(place->wave));
+    }
+  }
+  if (!lead) return std::nullopt;
+  std::ranges::sort(starts);
+  const Duration hop = hop_overhead + from_seconds(static_cast<double>(chunk_bytes) /
+                                                   static_cast<double>(status_.rate));
+  TimePoint served = *lead;
+  for (const TimePoint start : starts) {
+    served = std::max(served, start) + hop;
+    if (start > *lead &&
+        served - start > std::clamp((start - *lead) / 2, wave_width, chain_delay_max))
+      return lead;
+  }
+  return std::nullopt;
 }
 
 void WaveKeeper::update_feeds(TimePoint now) {

@@ -16,6 +16,7 @@ struct NodeActivity {
   bool follows = false;                 ///< see WavePlan::is_following
   bool must_follow = false;             ///< however small its lag is
   std::optional<TimePoint> followed{};  ///< the wave that relays the same blobs
+  std::uint64_t chunk_bytes = 0;        ///< the largest of the swarms that follow
   std::uint64_t lag_bytes = 0;          ///< what the nodes ahead have and this one lacks
 };
 
@@ -30,7 +31,10 @@ class WaveKeeper {
   void heard(TimePoint now, const NodeId& from, const NodeStatus& status);
   [[nodiscard]] LinkTest& test() { return test_; }
   /// Payload from a peer or an origin.
-  void received(TimePoint now, std::uint64_t bytes);
+  /// @param has_waited  in a socket, so that it says nothing about the link's present rate
+  void received(TimePoint now, std::uint64_t bytes, bool has_waited = false);
+  /// A swarm's supplier has announced so many further bytes.
+  void offered(TimePoint now, std::uint64_t bytes) { offered_.add(now, bytes); }
   void sent(TimePoint now, const NodeId& to, std::uint64_t bytes);
   /// Makes update() due, unless it runs periodically at present.
   void wake(TimePoint now);
@@ -44,6 +48,7 @@ class WaveKeeper {
   [[nodiscard]] std::optional<TimePoint> deadline() const {
     return earliest(update_at_, judge_.deadline());
   }
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   /// True if the downlink is at least half full, so that another source would gain little.
   [[nodiscard]] bool is_link_full(TimePoint now) const {
     return status_.rate > 0 && received_.at(now) >= static_cast<double>(status_.rate) / 2;
@@ -51,23 +56,33 @@ class WaveKeeper {
   /// True if it was so within the last second, or the downloads have just begun.
   [[nodiscard]] bool is_link_used(TimePoint now) const { return now < used_until_; }
 
+  /// True if the suppliers advance fast enough for that.
+  [[nodiscard]] bool do_suppliers_advance(TimePoint now) const {
+    return offered_.at(now) >= static_cast<double>(status_.rate) / 2;
+  }
+
  private:
   void update_wave(TimePoint now, const NodeActivity& activity);
   void update_ticket(TimePoint now, const NodeActivity& activity);
   void update_feeds(TimePoint now);
+  /// The wave that the followers should join, if their chain would delay them more than that.
+  [[nodiscard]] std::optional<TimePoint> wave_for_crowd(std::uint64_t chunk_bytes) const;
 
   const LocalNode& node_;
   StatusBoard& board_;
   LinkTest test_;
   LinkJudge judge_;
   NodeStatus status_;
-  RecentRate received_;
+  RecentRate received_, offered_;
+  std::uint64_t received_bytes_ = 0;
   std::optional<TimePoint> update_at_;
   std::optional<TimePoint> began_;  ///< this node's present run of downloads
   TimePoint read_at_{}, followed_at_{}, lagged_at_{}, used_until_{}, fetched_at_{},
       fetching_since_{};
   std::map<NodeId, std::uint64_t> sent_;  ///< bytes since `sent_since_`
   TimePoint sent_since_{};
+  std::uint64_t chunk_bytes_ = 0;   ///< of the last NodeActivity
+  std::optional<TimePoint> joins_;  ///< the wave that it joins at the next update
 };
 
 }  // namespace waggle::transfer

@@ -6,6 +6,7 @@
 #include <compare>
 #include <optional>
 #include <tuple>
+#include <vector>
 
 namespace waggle::transfer {
 
@@ -41,8 +42,8 @@ class WavePlan {
 
   /// True if this node pulls the blob from those ahead of it, and takes no part in the relay.
   [[nodiscard]] bool is_following() const { return is_following_; }
-  /// The last of the wanters that are ahead.
-  [[nodiscard]] const std::optional<NodeId>& predecessor() const { return predecessor_; }
+  /// The last two of the wanters that are ahead, the nearer one first.
+  [[nodiscard]] const std::vector<NodeId>& predecessors() const { return predecessors_; }
   [[nodiscard]] SupplierRank rank(const NodeId& node, bool is_holder, bool is_far) const;
 
  private:
@@ -52,7 +53,7 @@ class WavePlan {
   const StatusBoard& board_;
   bool heeds_places_ = true;
   bool is_following_ = false;
-  std::optional<NodeId> predecessor_;
+  std::vector<NodeId> predecessors_;
 };
 
 }  // namespace waggle::transfer
