@@ -38,8 +38,13 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
   // A sole seeder is asked for one chunk at a time at first, until the other wanters are known.
   const bool is_early = peer.all && peers_.availability().complete() == 1 &&
                         now - *pulling_since_ < timer_.beat() / 3;
-  // Requests to a node ahead wait in its full downlink, and it is the only supplier.
-  const bool is_ahead = peer.order == WaveOrder::earlier;
+  // Requests to a node ahead wait in its full downlink. With few suppliers, nothing hides that
+  // delay.
+  constexpr std::size_t few_suppliers = 3;
+  const auto supplies = [](const SwarmPeer& other) {
+    return other.order == WaveOrder::earlier && !other.is_spared;
+  };
+  const bool is_ahead = supplies(peer) && count_values(peers_.all(), supplies) <= few_suppliers;
   const Duration time =
       is_ahead ? std::max(tuning_.pipeline_time, timer_.beat() * 2 / 5) : tuning_.pipeline_time;
   const auto by_rate =
