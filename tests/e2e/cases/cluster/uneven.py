@@ -1,0 +1,83 @@
+"""Nodes with unequal links: the rates that they report, and which of them fetches from the origin."""
+
+import os
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+from harness.cases import case, expect, expect_equal
+from harness.clients import http_get
+from harness.cluster import Cluster, program
+from harness.image import MIB
+from harness.lan import Lan
+from harness.mock_registry import MockRegistry
+from harness.objects import idle_nodes
+from harness.process import wait_for
+
+CAP, SIZE = MIB // 4, 16 * MIB  # alone, the capped node would need a minute
+
+
+def is_slow(node):
+    return node.api("status").get("link_slow")
+
+
+def link_rate(node):
+    return node.api("status").get("link_rate", 0)
+
+
+def has_link_line(node):
+    return any(line.startswith("link ") for line in node.waggle("status").stdout.splitlines())
+
+
+@case("a capped node is reported slow, and a healthy node takes over its fetch")
+def _(context):
+    registry, content = MockRegistry(context.scratch), os.urandom(SIZE)
+    digest = registry.add_blob("app", content)
+    cluster = Cluster(context.scratch, registry, 2)
+    healthy = list(cluster.nodes)
+    capped = cluster.add({"transfer": {"max_download": CAP}})
+    cluster.start()
+    wait_for(lambda: is_slow(capped), 20, "the capped node is reported slow")
+    expect_equal([is_slow(node) for node in healthy], [False, False], "link_slow of the healthy nodes")
+    expect_equal([has_link_line(node) for node in cluster.nodes], [False, False, True], "the line in waggle status")
+
+    def read(node):
+        answer = http_get(f"{node.mirror}/v2/app/blobs/{digest}?ns=registry.test", timeout=90)
+        expect(answer.body == content, f"{node.name} answered {answer.status} with {len(answer.body)} bytes")
+
+    with ThreadPoolExecutor(len(cluster.nodes)) as pool:
+        first = pool.submit(read, capped)
+        wait_for(registry.blob_bytes, 20, "the capped node fetches from the registry")
+        list(pool.map(read, healthy))
+        capped.change_config({"transfer": {"max_download": 0}})
+        done = capped.waggle("reload")
+        expect_equal(done.returncode, 0, f"reload: {done.stderr}")
+        first.result()
+    wait_for(lambda: any(node.source_bytes()["upstream"] for node in healthy), 20, "a healthy node counts the origin's bytes")
+    wait_for(lambda: not is_slow(capped), 20, "the node is no longer slow without its cap")
+
+
+@case("nodes on a network measure their links")
+def _(context):
+    lan = Lan(context.scratch)
+    wire = lan.switch("wire")
+    hosts = [lan.host(f"n{i}", (wire, [f"10.9.0.{i}/24"])) for i in (1, 2)]
+    nodes = [lan.node(host, ["10.9.0.1:7947", "10.9.0.2:7947"]).start() for host in hosts]
+    for node in nodes:
+        node.wait_ready()
+        wait_for(lambda node=node: link_rate(node) > 0, 20, f"{node.name} reports a link_rate")
+
+
+@case("the status reports transfer.link_rate")
+def _(context):
+    node = idle_nodes(context, 1, config={"transfer": {"link_rate": "100MiB"}}).start().nodes[0]
+    wait_for(lambda: link_rate(node), 20, "the node reports a link_rate")
+    expect_equal((link_rate(node), is_slow(node)), (100 * MIB, False), "link_rate and link_slow")
+
+
+@case("too small a transfer.link_rate is refused with the minimum")
+def _(context):
+    node = idle_nodes(context, 1, config={"transfer": {"link_rate": 1000}}).nodes[0]
+    done = subprocess.run([program("waggled"), "--check", "--config", node.config_path], capture_output=True, text=True,
+                          timeout=30)
+    expect_equal(done.returncode, 2, "the exit code")
+    expect(all(words in done.stderr for words in ("transfer.link_rate", "at least 64KiB")), done.stderr)
