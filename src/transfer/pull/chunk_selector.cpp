@@ -117,9 +117,10 @@ Duration ChunkSelector::hedge_wait_min() const {
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const SwarmPeer& peer) const {
-  if (!peer.all || peers_.availability().complete() < 2 || peers_.are_seeders_scarce() ||
-      (!peer.rate.rate() && !readers_.are_sparse()))
-    return std::nullopt;
+  const bool has_capacity =
+      peer.all ? peers_.availability().complete() >= 2 && !peers_.are_seeders_scarce()
+               : peer.order == WaveOrder::earlier && !timer_.is_link_shared();
+  if (!has_capacity || (!peer.rate.rate() && !readers_.are_sparse())) return std::nullopt;
   // While several holders deliver slices, a chunk is late because they share this node's link.
   if (readers_.are_slicing() && assembler_.downloads().active_of(peer.session) > 0)
     return std::nullopt;

@@ -1,5 +1,6 @@
 // Only a slow node gives up requests that are running. A late one just begins none.
 #include "transfer/waves/fetch_handover.hpp"
+#include <algorithm>
 
 namespace waggle::transfer {
 namespace {
@@ -34,8 +35,12 @@ void FetchHandover::update(TimePoint now) {
       requests_.responses().drop(response.fetch);
     held_.release_all(now);
   }
+  // Further down a chain, an idle link only means that the first chunks are on their way.
+  const bool is_behind_follower = std::ranges::any_of(
+      candidates_.waves().predecessors(),
+      [&](const NodeId& node) { return board.of(node).place.value_or(WavePlace()).ticket > 0; });
   const bool is_supplied =
-      keeper_.is_link_used(now) &&
+      (is_behind_follower || keeper_.is_link_used(now)) &&
       (now - progress_.last() < 2 * handover_time || keeper_.is_link_full(now));
   // Two nodes cannot tell whose link is the slow one. That is left to the registrars' comparison.
   is_deferring_ = (has_faster || (has_earlier && board.others().size() > 1)) &&
