@@ -681,6 +681,8 @@ components:
         paused: { type: boolean }
         pause_seconds_left: { type: number, nullable: true, description: null unless a pause with a duration is in effect }
         cross_zone_bytes: { type: integer, description: "content received from other zones since the start, as in waggle_cross_zone_bytes_total" }
+        link_rate: { type: integer, description: "bytes per second of this node's link, as measured or stated; 0 while unknown" }
+        link_slow: { type: boolean, description: "another node's link is clearly faster, so this one leaves fetching and relaying to others" }
         hides_names: { type: boolean, description: answers to this caller leave out the content of protocols that are set to challenge }
         bytes:
           type: object

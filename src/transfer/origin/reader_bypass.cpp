@@ -79,9 +79,9 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
     return readers_.patience() * (is_segment || (sources_.is_link_full() && sources_.is_node_slow())
                                       ? tuning_.queued_segment_factor
                                       : 2);
-  // The nodes ahead see stripes arrive, and a follower only whole chunks.
+  // The nodes ahead wait up to twice as long, and the chunk must then pass down the chain.
   if ((sources_.is_link_full() || sources_.is_following()) && !reader.lazy)
-    return 2 * readers_.patience();
+    return readers_.patience() * 5 / 2;
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
     return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&
