@@ -307,7 +307,11 @@ void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::ui
                           bool lazy, std::uint64_t end, bool is_ahead) {
   if (Swarm* found = impl_->swarms.wake(swarm))
     found->add_reader(now, reader, offset, lazy, end, is_ahead);
-  impl_->context.waves.wake(now);
+  // A range begins no wave, but it ends a link test.
+  const Swarm* read = impl_->swarms.find(swarm);
+  if (read != nullptr &&
+      (!read->state().readers.are_partial() || impl_->context.waves.test().deadline()))
+    impl_->context.waves.wake(now);
   impl_->settle_woken(now);
 }
 

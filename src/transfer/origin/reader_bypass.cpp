@@ -75,13 +75,14 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
   const bool peer_has = sources_.any_peer_has(now, chunk);
   const bool has_source = peer_has || sources_.do_holders_serve(now);
   const bool is_segment = readers_.read_ahead() == ReadAhead::none;
-  if ((has_source || (is_segment && !reader.lazy)) && sources_.is_behind_others(now))
-    return readers_.patience() * (is_segment || (sources_.is_link_full() && sources_.is_node_slow())
-                                      ? tuning_.queued_segment_factor
-                                      : 2);
+  const bool is_queued =
+      (has_source || (is_segment && !reader.lazy)) && sources_.is_behind_others(now);
+  if (is_queued && (is_segment || (sources_.is_link_full() && sources_.is_node_slow())))
+    return readers_.patience() * tuning_.queued_segment_factor;
   // The nodes ahead wait up to twice as long, and the chunk must then pass down the chain.
   if ((sources_.is_link_full() || sources_.is_following()) && !reader.lazy)
     return readers_.patience() * 5 / 2;
+  if (is_queued) return readers_.patience() * 2;
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
     return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&

@@ -31,6 +31,7 @@ void StatusBoard::members_changed() {
 
 void StatusBoard::heard(TimePoint now, const NodeId& from, NodeStatus status) {
   if (from == node_.id() || !node_.view().is_live(from)) return;
+  if (has_old_members_) members_changed();
   Entry& entry = others_[from];
   keep_estimate(status.place, entry.status.place);
   keep_estimate(status.feeds, entry.status.feeds);
@@ -44,6 +45,7 @@ void StatusBoard::publish(TimePoint now, const NodeStatus& status) {
   const bool is_new = std::exchange(own_, status) != status;
   if (!is_new && (now - sent_at_ < status_period || !(own_.place || own_.feeds))) return;
   sent_at_ = now;
+  members_changed();  // a member may have restarted with another release
   is_changed_ = is_changed_ || is_new;
   for (auto& [node, entry] : others_) {
     if (now - entry.heard < status_ttl || !(entry.status.place || entry.status.feeds)) continue;
