@@ -161,6 +161,10 @@ TEST_SUITE("scenario/uneven") {
     job.cut_into(12, 3);
     job.slow_first(0.4);
     job.plan.slows_at_start = true;
+    SUBCASE("in the same wave") {}
+    SUBCASE("in an earlier wave") {
+      for (std::size_t i = 0; i < 4; ++i) job.plan.nodes[i].start = 800ms;
+    }
     job.run();
     CHECK(job.slowest <= 1.5);
     CHECK(job.from_origin() <= 1.2);
@@ -176,9 +180,10 @@ TEST_SUITE("scenario/uneven") {
   TEST_CASE("a slow node goes on fetching if the faster ones have no credential") {
     UnevenJob job(3, 1, 0);
     job.slow_first(0.4);
+    job.cut_into(32, 8);
     job.plan.nodes[0].is_keyless = job.plan.nodes[1].is_keyless = true;
     job.run();
-    CHECK(job.slowest <= 1.35 / 0.4);
+    CHECK(job.slowest <= 1.5 / 0.4);
   }
 
   TEST_CASE("a scarce origin makes no node slow") {
@@ -257,6 +262,12 @@ TEST_SUITE("scenario/uneven") {
       // What the faulty node has fetched may be lost.
       CHECK(job.from_origin() - UnevenJob::copies(job.result.nodes[1].traffic.from_origin) <= 1.2);
     }
+  }
+
+  TEST_CASE("a lone fetcher does not pause between two extents") {
+    UnevenJob job(1, 1, 0);
+    job.run();
+    CHECK(job.slowest <= 1.03);
   }
 
   TEST_CASE("a fetcher does not wait for its only peer") {

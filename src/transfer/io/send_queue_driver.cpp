@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "transfer/exchange.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -72,8 +73,9 @@ std::optional<SendQueue::Wakes> SendQueue::push_payload(const PayloadHeader& hea
   const std::lock_guard lock(mutex_);
   bytes_ += wire_bytes_of(*frame);
   const auto goes_first = [&](const Queued& queued) {
-    return is_prefetch || !queued.is_prefetch || queued.next_record > 0 ||
-           queued.frame->header().tag == header.tag;
+    // On a slow link, a test would time out behind the blocks that peers have requested.
+    const bool overtakes = header.tag == link_test_tag || (queued.is_prefetch && !is_prefetch);
+    return !overtakes || queued.next_record > 0 || queued.frame->header().tag == header.tag;
   };
   payloads_.insert(std::find_if(payloads_.rbegin(), payloads_.rend(), goes_first).base(),
                    {std::move(frame), controls_pushed_, is_prefetch});

@@ -408,6 +408,11 @@ std::uint32_t ExtentFetcher::extents_wanted(TimePoint now) const {
                           (blob_.have().count() > 0 && time < lead.long_blob_time);
   if (requests_.responses().lead() != nullptr && keeps_lead && !readers_.has_lazy()) {
     if (!invites_comparison(now)) return tuning().appetite_max;
+    // The backlog may lie in a later extent, which is of no use to the lead.
+    const ChunkIndex next{requests_.responses().lead()->next};
+    if (blob_.contains(next) && !blob_.has(next) &&
+        !held_.to_fetch().contains(layout.extent_of(next)))
+      return 1;
     return backlog_chunks() < chunks_in(requests_.window().lead_part_bytes()) ? 1 : 0;
   }
   const std::uint64_t parts = room(now) + std::max<std::size_t>(1, requests_.open_count() / 2);

@@ -88,6 +88,11 @@ void HeldClaims::release_all(TimePoint now) {
   while (!to_fetch_.empty()) release(now, *to_fetch_.begin());
 }
 
+void HeldClaims::offer_all(TimePoint now) {
+  for (const ExtentIndex extent : std::exchange(owned_, {})) claims_.release(now, tag_, extent);
+  work_.claims_changed();
+}
+
 void HeldClaims::release_idle(TimePoint now) {
   for (const ExtentIndex extent : std::set(to_fetch_)) {
     if (!fetches_.is_fetching(extent) && !blob_.is_proven()) release(now, extent);

@@ -78,6 +78,8 @@ class HeldClaims {
   }
   void release_whole(TimePoint now);
   void release_all(TimePoint now);
+  /// Gives the claims back, but goes on fetching their extents.
+  void offer_all(TimePoint now);
   /// Releases the extents that are not being fetched: the last reader has left.
   void release_idle(TimePoint now);
   /// A grant from before the size was known may name an extent that does not exist.

@@ -78,6 +78,8 @@ void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
   fetch.continues = command.continues = plan.continues;
   fetch.is_hedge = sources_.are_holders_slow() &&
                    !(is_slicing_ && sources_.partial_wanters().has_slice_readers());
+  // A follower pushes nothing, and may be the only node that the origin answers.
+  if (sources_.had_followers()) fetch.is_hedge = true;
   fetch.is_streamed = is_streaming() && fetch.kind != FetchKind::bypass;
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
@@ -206,6 +208,7 @@ void OriginRequests::assign_chunks(TimePoint now, FetchId id, bool is_whole) {
     fetches_.cover_blob(id);
     responses_.drop(id);
   }
+  if (sources_.had_followers() && !sources_.are_holders_slow()) fetches_.end_hedge(id);
   if (is_slicing_ && sources_.are_holders_slow()) {
     fetches_.end_hedge(id);
     for (std::uint32_t i = fetch.next; i < fetch.end; ++i) assembler_.cancel_pulls(ChunkIndex{i});

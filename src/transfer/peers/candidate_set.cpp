@@ -210,6 +210,8 @@ void CandidateSet::plan_waves() {
     if (!has_waves || partial_.contains(node) || candidate.dead_end || (is_fenced && is_far(node)))
       continue;
     candidate.order = waves_.add(node, candidate.holder);
+    if (candidate.order == WaveOrder::later && !candidate.holder)
+      candidate.has_followed = had_followers_ = true;
     if (candidate.holder && candidate.was_wanter && candidate.order == WaveOrder::same &&
         zones_.is_in_group(candidate.zone))
       has_finisher_ = true;

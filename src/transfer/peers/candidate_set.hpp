@@ -34,6 +34,7 @@ struct PeerCandidate {
   bool was_wanter = false;  ///< such a holder does not change the zones' groups in mid-download
   Zone zone = 0;
   WaveOrder order = WaveOrder::same;  ///< as of the last refresh_row()
+  bool has_followed = false;          ///< it was in a later wave, and has pulled what it missed
   bool dead_end = false;   ///< it rejected this node, or is refused here: never tried again
   bool slow = false;       ///< it receives slowly or is banned here: it forwards no stripes
   bool is_behind = false;  ///< see PeerTracker::mark_laggards
@@ -88,6 +89,8 @@ class CandidateSet {
     const PeerCandidate* candidate = find(node);
     return candidate == nullptr ? WaveOrder::same : candidate->order;
   }
+  /// True once a wanter was in a later wave.
+  [[nodiscard]] bool had_followers() const { return had_followers_; }
   [[nodiscard]] const WavePlan& waves() const { return waves_; }
   [[nodiscard]] bool is_following() const { return waves_.is_following(); }
   /// True once another node of this wave has finished, and this one is not far behind. All stripes
@@ -216,7 +219,7 @@ class CandidateSet {
   bool has_zones_ = false, has_unreached_holders_ = false, is_supplier_scarce_ = false;
   bool is_reach_changed_ = false;
   bool has_news_ = false;
-  bool has_finisher_ = false;
+  bool has_finisher_ = false, had_followers_ = false;
   bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
 };
 

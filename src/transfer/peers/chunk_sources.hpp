@@ -67,6 +67,7 @@ class ChunkSources {
   }
   [[nodiscard]] bool is_node_slow() const { return candidates_.board().own().is_slow; }
   [[nodiscard]] bool is_following() const { return candidates_.is_following(); }
+  [[nodiscard]] bool had_followers() const { return candidates_.had_followers(); }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }

@@ -246,11 +246,13 @@ void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t i
   RelayStripe& stripe = relayed.stripes[index];
   const std::uint64_t row = candidates_.row().version();
   RelayRow::Filter takes = wanters_of(chunk, relayed.source == relay_source);
-  // A node that names a finished chunk has heard of it, and pulls it.
-  if (takes && relayed.source == stored_source) {
+  // A node that names a finished chunk has heard of it, and pulls it. So does a former follower.
+  if ((takes || candidates_.had_followers()) && relayed.source == stored_source) {
     takes = [this, told = stripe.told](const NodeId& node) {
-      return !pulls_instead(node) &&
-             (!candidates_.partial().contains(node) || told.contains(hop_name(node)));
+      const PeerCandidate* candidate = candidates_.find(node);
+      const bool pulls =
+          candidates_.partial().contains(node) || (candidate != nullptr && candidate->has_followed);
+      return !pulls_instead(node) && (!pulls || told.contains(hop_name(node)));
     };
   }
   if (relayed.is_own && stripe.is_unsent() && std::exchange(stripe.told_row, row) != row) {

@@ -55,7 +55,10 @@ bool FailureDetector::has_other_source() const {
   const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
     return !candidates_.find(node)->dead_end;
   });
-  if (has_holder || fetches_.is_fetching()) return true;
+  // A follower may reach the origin, and tells only of whole chunks.
+  if (has_holder || candidates_.had_followers() || candidates_.is_following() ||
+      fetches_.is_fetching())
+    return true;
   if (!readers_.are_sparse() || !blob_.is_file_open()) return do_peers_offer();
   // Other readers of ranges have chunks too, but seldom the same ones.
   return !assembler_.downloads().empty() ||

@@ -541,9 +541,12 @@ void Swarm::report(NodeActivity& activity) const {
     return;
   }
   activity.reads_whole = true;
-  if (state_.fetches.is_fetching()) {
+  const auto delivers = [](const auto& entry) {
+    return entry.second.has_bytes && !entry.second.canceled;
+  };
+  if (std::ranges::any_of(state_.fetches.all(), delivers)) {
     activity.is_fetching = true;
-    if (state_.peers.partial_count() > 0) activity.fetches_for_others = true;
+    if (state_.peers.ready_count() > 0) activity.fetches_for_others = true;
   }
   state_.suppliers.report_lag(activity);
 }

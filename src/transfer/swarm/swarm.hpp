@@ -51,9 +51,9 @@ class Swarm {
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
     origin_.handover.update(now);
-    const bool is_unwanted = origin_.handover.blocks_claims();
+    state_.held.note_grant(extent, attempt);
+    if (origin_.handover.blocks_claims()) return state_.held.decline(now, extent);
     origin_.extents.granted(now, extent, attempt);
-    if (is_unwanted) state_.held.release(now, extent);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
   void trio_unreachable(TimePoint now);

@@ -10,8 +10,9 @@
 
 namespace waggle::transfer {
 
-/// The other node may be unable to fetch, for example without a credential. So a swarm hands over
-/// once, and asks for claims again when its node's link falls idle.
+/// The other node may be unable to fetch, for example without a credential. So a swarm first offers
+/// its claims, and stops only once that node gets bytes from an origin. It does each once, and asks
+/// for claims again when nothing arrives.
 class FetchHandover {
  public:
   /// All must outlive the object.
@@ -29,7 +30,9 @@ class FetchHandover {
 
   /// Due when candidates or statuses have changed, and at each tick.
   void update(TimePoint now);
-  [[nodiscard]] bool blocks_claims() const { return is_deferring_ && held_.to_fetch().empty(); }
+  [[nodiscard]] bool blocks_claims() const {
+    return is_offering_ || (is_deferring_ && held_.to_fetch().empty());
+  }
 
  private:
   const BlobState& blob_;
@@ -40,8 +43,8 @@ class FetchHandover {
   OriginRequests& requests_;
   const TransferProgress& progress_;
   const WaveKeeper& keeper_;
-  bool is_deferring_ = false;
-  std::optional<TimePoint> handed_over_at_;
+  bool is_deferring_ = false, is_offering_ = false;
+  std::optional<TimePoint> offered_at_, handed_over_at_;
 };
 
 }  // namespace waggle::transfer

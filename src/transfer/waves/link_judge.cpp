@@ -131,7 +131,9 @@ void LinkJudge::apply(TimePoint now, std::uint64_t result) {
     is_confirmed_ = !is_refuted && !is_notably_faster(result, rate_);
     attempts_ = is_confirmed_ ? 0 : attempts_ + 1;
     rate_ = std::max(rate_, result);
-  } else if (purpose_ == Purpose::check) {
+  } else if (purpose_ == Purpose::check &&
+             (3 * result > rate() || is_clearly_faster(result, checked_flow_))) {
+    // Unless the link has plainly collapsed, so short a test is only a hint.
     if (is_clearly_faster(rate(), result) && result < 2 * checked_flow_)
       plan(now, Purpose::measure, Duration());
   } else {

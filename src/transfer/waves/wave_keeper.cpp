@@ -61,7 +61,6 @@ void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
   if (!activity.fetches_for_others || !began_ || 3 * flow >= 2 * judge_.rate())
     fetching_since_ = now;
   if (now - fetching_since_ >= wave_gap_max) judge_.fetches_at(now, flow);
-  if (!began_ || flow >= judge_.rate() / 2) used_until_ = now + wave_gap_max;
   if (activity.is_fetching) fetched_at_ = now;
   update_wave(now, activity);
   update_feeds(now);
@@ -70,8 +69,10 @@ void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
                  !node_.view().is_paused(now) && (activity.reads_whole || !activity.reads_ranges));
   status_.rate = judge_.rate();
   status_.is_slow = judge_.is_slow();
-  status_.is_fetching = status_.feeds && now - fetched_at_ < wave_gap_max;
-  board_.publish(now, board_.has_waves() ? status_ : NodeStatus{status_.rate, status_.is_slow});
+  status_.is_fetching = began_ && fetched_at_ > *began_ && now - fetched_at_ < wave_gap_max;
+  board_.publish(now, board_.has_waves()
+                          ? status_
+                          : NodeStatus{status_.rate, status_.is_slow, status_.is_fetching});
   update_at_.reset();
   if (began_ || status_.feeds || !sent_.empty() || activity.reads_ranges)
     update_at_ = node_.shared_wake_up(now, wave_tick);

@@ -53,8 +53,6 @@ class WaveKeeper {
   [[nodiscard]] bool is_link_full(TimePoint now) const {
     return status_.rate > 0 && received_.at(now) >= static_cast<double>(status_.rate) / 2;
   }
-  /// True if it was so within the last second, or the downloads have just begun.
-  [[nodiscard]] bool is_link_used(TimePoint now) const { return now < used_until_; }
 
   /// True if the suppliers advance fast enough for that.
   [[nodiscard]] bool do_suppliers_advance(TimePoint now) const {
@@ -77,8 +75,7 @@ class WaveKeeper {
   std::uint64_t received_bytes_ = 0;
   std::optional<TimePoint> update_at_;
   std::optional<TimePoint> began_;  ///< this node's present run of downloads
-  TimePoint read_at_{}, followed_at_{}, lagged_at_{}, used_until_{}, fetched_at_{},
-      fetching_since_{};
+  TimePoint read_at_{}, followed_at_{}, lagged_at_{}, fetched_at_{}, fetching_since_{};
   std::map<NodeId, std::uint64_t> sent_;  ///< bytes since `sent_since_`
   TimePoint sent_since_{};
   std::uint64_t chunk_bytes_ = 0;   ///< of the last NodeActivity
