@@ -278,6 +278,10 @@ bool RelayForwarder::has_chunk(HopName hop, ChunkIndex chunk) const {
 }
 
 bool RelayForwarder::is_served(HopName hop, ChunkIndex chunk) const {
+  // A follower's status can arrive after stripes were routed to it. It has pulled them since.
+  const NodeId* node = candidates_.had_followers() ? candidates_.named(hop) : nullptr;
+  if (node != nullptr && candidates_.find(*node)->has_followed)
+    return has_chunk(hop, chunk) || (readers_.empty() && blob_.is_provisional());
   return candidates_.partial().has_slice_readers() && has_chunk(hop, chunk);
 }
 
