@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <span>
+#include <tuple>
 #include <utility>
 
 namespace waggle::transfer {
@@ -104,7 +105,8 @@ void CandidateSet::apply_ranges(const NodeId& node, const WantRangesMessage& mes
   add(node, false);
   if (find(node) == nullptr || find(node)->holder) return;
   const auto kind = [&] {
-    return std::pair(partial_.contains(node), partial_.has_slice_readers());
+    return std::tuple(partial_.contains(node), partial_.names_ranges(node),
+                      partial_.has_slice_readers());
   };
   const auto before = kind();
   partial_.stated(node, message);
@@ -207,8 +209,10 @@ void CandidateSet::plan_waves() {
   has_finisher_ = false;
   for (auto& [node, candidate] : candidates_) {
     candidate.order = WaveOrder::same;
-    if (!has_waves || partial_.contains(node) || candidate.dead_end || (is_fenced && is_far(node)))
-      continue;
+    // A node with a finished segment also calls itself partial, but names no ranges.
+    const bool reads_ranges =
+        blob_.is_provisional() ? partial_.names_ranges(node) : partial_.contains(node);
+    if (!has_waves || reads_ranges || candidate.dead_end || (is_fenced && is_far(node))) continue;
     candidate.order = waves_.add(node, candidate.holder);
     if (candidate.order == WaveOrder::later && !candidate.holder)
       candidate.has_followed = had_followers_ = true;
