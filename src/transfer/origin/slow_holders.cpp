@@ -1,5 +1,6 @@
 // Compares the time that the readers' missing bytes take from the holders and from the origin.
 #include "transfer/origin/slow_holders.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <utility>

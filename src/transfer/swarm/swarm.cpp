@@ -374,9 +374,10 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 
 void Swarm::tick(TimePoint now) {
   // One blob among many says too little about whether this node is slow. Older nodes report that.
-  state_.held.report_received(blob().is_provisional() || state_.candidates.board().has_waves()
-                                  ? waves_.received_bytes() - link_bytes_before_
-                                  : state_.progress.received_bytes());
+  reports_link_ = reports_link_ || blob().is_provisional() ||
+                  (state_.candidates.board().has_waves() && waves_.has_several_downloads());
+  state_.held.report_received(reports_link_ ? waves_.received_bytes() - link_bytes_before_
+                                            : state_.progress.received_bytes());
   state_.readers.tick();
   if (now - state_.progress.last() >= state_.progress.beat()) state_.readers.stalled();
   pull_.tracker.mark_laggards();
@@ -536,6 +537,7 @@ std::optional<TimePoint> Swarm::starving_since(TimePoint now) const {
 
 void Swarm::report(NodeActivity& activity) const {
   if (state_.readers.empty() || blob().is_proven() || blob().is_ended()) return;
+  ++activity.downloads;
   if (state_.readers.are_partial()) {
     activity.reads_ranges = true;
     return;

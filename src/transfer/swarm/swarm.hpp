@@ -143,6 +143,7 @@ class Swarm {
   TimePoint tick_at_;
   TimePoint holders_at_{};
   RecentRate from_peers_;
+  bool reports_link_ = false;  ///< its WANT counts the bytes of all swarms
   const std::uint64_t link_bytes_before_ = waves_.received_bytes();
   std::optional<TimePoint> close_at_;
   bool prefetches_ = false;

@@ -64,7 +64,14 @@ std::optional<SupplierRank> SupplierChoice::choose(TimePoint now) {
   if (is_full ? is_silent && !candidates_.board().own().is_slow
               : is_silent || now - supplied_at_ >= 2 * held_back_max)
     return std::nullopt;
-  return now < passes_until_ ? second : best;
+  // Waiting for a supplier that is far behind would take longer than sharing the next one with it.
+  const std::uint64_t lead_bytes =
+      (blob_.have().count() - std::min<std::size_t>(offered, blob_.have().count())) *
+      blob_.layout().chunk_bytes();
+  const bool is_far_ahead =
+      static_cast<double>(lead_bytes) >
+      static_cast<double>(candidates_.board().own().rate) * to_seconds(2 * held_back_max);
+  return is_far_ahead || now < passes_until_ ? second : best;
 }
 
 void SupplierChoice::update(TimePoint now) {

@@ -61,6 +61,7 @@ void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
   if (!activity.fetches_for_others || !began_ || 3 * flow >= 2 * judge_.rate())
     fetching_since_ = now;
   if (now - fetching_since_ >= wave_gap_max) judge_.fetches_at(now, flow);
+  downloads_ = activity.downloads;
   if (activity.is_fetching) fetched_at_ = now;
   update_wave(now, activity);
   update_feeds(now);

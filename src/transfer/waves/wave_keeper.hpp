@@ -11,6 +11,7 @@ namespace waggle::transfer {
 
 /// The sum over a node's swarms.
 struct NodeActivity {
+  std::size_t downloads = 0;
   bool reads_whole = false, reads_ranges = false;
   bool is_fetching = false, fetches_for_others = false;
   bool follows = false;                 ///< see WavePlan::is_following
@@ -48,6 +49,7 @@ class WaveKeeper {
   [[nodiscard]] std::optional<TimePoint> deadline() const {
     return earliest(update_at_, judge_.deadline());
   }
+  [[nodiscard]] bool has_several_downloads() const { return downloads_ > 1; }
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   /// True if the downlink is at least half full, so that another source would gain little.
   [[nodiscard]] bool is_link_full(TimePoint now) const {
@@ -73,6 +75,7 @@ class WaveKeeper {
   NodeStatus status_;
   RecentRate received_, offered_;
   std::uint64_t received_bytes_ = 0;
+  std::size_t downloads_ = 0;
   std::optional<TimePoint> update_at_;
   std::optional<TimePoint> began_;  ///< this node's present run of downloads
   TimePoint read_at_{}, followed_at_{}, lagged_at_{}, fetched_at_{}, fetching_since_{};
