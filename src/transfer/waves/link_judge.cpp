@@ -55,7 +55,8 @@ void LinkJudge::plan(TimePoint now, Purpose purpose, Duration delay) {
 
 void LinkJudge::advance(TimePoint now, bool may_test) {
   if (const auto result = test_.take_result(now)) apply(now, *result);
-  if (!may_test) {
+  // Multicast datagrams would be lost in the queues that a test fills.
+  if (!may_test || out_.sessions().find(group_session) != nullptr) {
     test_.cancel();
     test_at_.reset();
     return;
