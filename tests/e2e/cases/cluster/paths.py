@@ -124,6 +124,12 @@ def connections(host):
     return [tuple(end.rpartition(":")[2] for end in line.split()[2:4]) for line in lines.splitlines()]
 
 
+def sole_connection(first, second):
+    """The session's first connection. The link tests after the start may add others for a few seconds."""
+    wait_for(lambda: all(node.api("status").get("link_rate") for node in (first, second)), 30, "the links are tested")
+    return wait_for(lambda: len(found := connections(second.host)) == 1 and found[0], 30, "a single connection")
+
+
 @case("a seed's name selects its network, although it also has a loopback and a foreign address")
 def _(context):
     site = TwoNetworks(context, 2)
@@ -260,7 +266,7 @@ def _(context):
             f"filter add dev eth0 parent 1: prio 1 protocol ip u32 match ip {end} {GOSSIP_PORT} 0xffff "
             f"match ip {client} {2 * number} 0x7e flowid 1:{number + 1:x}\n"
             for end, client in (("sport", "dport"), ("dport", "sport"))) for number in range(64)))
-    [control] = connections(second.host)
+    control = sole_connection(first, second)
 
     silenced = {}  # connection: since when
 
@@ -292,7 +298,7 @@ def drop_large_packets(sender, receiver, segments_max=1):
 def _(context):
     site, first, second = one_network(context)
     blobs = [site.blob(4 * MIB, first) for _ in range(2)]
-    [before] = connections(second.host)
+    before = sole_connection(first, second)
     drop_large_packets(first, second)
     site.pull([second], blobs[0])
     wait_for(lambda: before not in connections(second.host), 15, "the session is replaced")
@@ -341,7 +347,7 @@ def _(context):
     *holders, reader = site.start(["n1-data"], BOTH)
     blobs = [site.blob(4 * MIB, holder) for holder in holders]
     site.registry.stop()
-    before = set(connections(reader.host))
+    before = wait_for(lambda: len(found := connections(reader.host)) == len(holders) and set(found), 30, "one connection for each session")
     reader.host.shape(8, 200)
     with concurrent.futures.ThreadPoolExecutor(len(blobs)) as pool:
         pulls = [pool.submit(fetch, reader, blob) for blob in blobs]

@@ -128,5 +128,6 @@ def _(context):
     wait_for_holder(reader, image.biggest.digest)
     received = b"".join(blocks_of(reader, image))
     expect(content_of(image.biggest).startswith(received), "the client got wrong bytes")
-    expect_equal(reader.api("status")["banned"], [liar.name], "banned nodes")
     expect(b"".join(blocks_of(reader, image)) == content_of(image.biggest), "the next pull")
+    # If the origin has sent some chunks too, only the proven blob shows whose were wrong.
+    expect_equal(reader.api("status")["banned"], [liar.name], "banned nodes")
