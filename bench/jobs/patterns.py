@@ -28,6 +28,11 @@ def contiguous(size: int, rank: int, ranks: int) -> list[range]:
     return _cut(range(size * rank // ranks, size * (rank + 1) // ranks), MIB)
 
 
+def mixed(size: int, rank: int, ranks: int) -> list[range]:
+    """Every second rank reads the whole file, and the others a slice each."""
+    return contiguous(size, rank, ranks) if rank % 2 else [range(size)]
+
+
 def headers(size: int, rank: int, _ranks: int) -> list[range]:
     """The first rank reads the whole file, and the others its first 64 KiB."""
     return [range(64 * KIB if rank else size)]

@@ -71,6 +71,7 @@ _RANKS = Row("hub", nodes=6, mib=48, at_once=4, goals={"received": 1.3, "copies"
 _READERS = {
     "slices-interleaved": replace(_RANKS, pattern=patterns.interleaved),
     "slices-contiguous": replace(_RANKS, pattern=patterns.contiguous),
+    "mixed": replace(_RANKS, pattern=patterns.mixed, goals={"time": 1.35, "received": 1.3, "copies": 1.1}),
     "headers": replace(_RANKS, pattern=patterns.headers, nodes=4, mib=24, goals={"partial_mib": 2, "copies": 1.1}),
     "all-ranges": replace(_RANKS, pattern=patterns.parts_of(MIB), goals={"time": None, "of_first_build": 1.05, "copies": 1.1}),
 }

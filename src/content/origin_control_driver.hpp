@@ -2,6 +2,7 @@
 // same origin. The node implements it. Everything runs on the node's one thread.
 #pragma once
 
+#include "base/digest.hpp"
 #include "content/origin_pace.hpp"
 #include "http/client/upstream_driver.hpp"
 
@@ -16,6 +17,10 @@ class OriginControl {
 
   /// @param bytes  what the reader has still to fetch
   [[nodiscard]] virtual OriginAdvice advise(const std::string& origin, std::uint64_t bytes) = 0;
+  /// True if a late node is still pulling the segment in its provisional swarm. A reader that joins
+  /// that swarm can follow the node. Under the digest, both would draw on the same holder.
+  [[nodiscard]] virtual bool is_segment_pulled(const std::string& origin,
+                                               const Digest& stand_in) = 0;
   /// The result's start() waits for its turn.
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> govern(
       SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) = 0;

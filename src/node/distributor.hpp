@@ -221,7 +221,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   bool knows_ranges(const NodeId& node) const override;
   bool is_paused(TimePoint now) const override { return pause_.is_paused(now); }
   bool offers(TimePoint now, const Digest& digest, std::string_view origin) const override {
-    return (!pause_.is_paused(now) || inventory_.holds().is_held(digest)) &&
+    return (!is_paused(now) || inventory_.holds().is_held(digest)) &&
            (!may_offer_ || may_offer_(digest, origin));
   }
 

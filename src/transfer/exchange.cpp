@@ -127,7 +127,7 @@ void Exchange::Impl::settle_woken(TimePoint now) {
 void Exchange::Impl::update_waves(TimePoint now) {
   if (const auto due = context.waves.deadline(); due && *due <= now) {
     NodeActivity activity;
-    for (const auto& [id, swarm] : swarms.all()) swarm->report(activity);
+    for (const auto& [id, swarm] : swarms.all()) swarm->report(now, activity);
     context.waves.update(now, activity);
   }
   if (!context.board.take_changed()) return;
@@ -340,10 +340,17 @@ void Exchange::set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_
 // shares unfinished segments only with nodes whose limit is about the same.
 std::string Exchange::provisional_origin(const std::string& server) const {
   const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
-  const double limit = impl_->context.paces.own_limit();
+  const auto limit = static_cast<double>(impl_->context.paces.own_limit());
   const std::string group =
       limit * slow.factor < slow.origin_rate_max ? std::to_string(std::ilogb(limit)) : "any";
   return with_mode(server + " rate:" + group, SwarmMode::provisional);
+}
+
+bool Exchange::is_segment_pulled(TimePoint now, const std::string& server,
+                                 const Digest& stand_in) const {
+  const StatusBoard& board = impl_->context.board;
+  return board.names_segments() &&
+         board.is_pulled(now, SwarmKey{stand_in, provisional_origin(server)}.tag());
 }
 
 void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t begin, std::uint64_t end) {
@@ -370,7 +377,7 @@ content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
   impl_->context.paces.set_limits(upload, download);
-  impl_->context.waves.set_limits(upload, download);
+  impl_->context.waves.set_limit(impl_->context.paces.own_limit());
 }
 
 void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {

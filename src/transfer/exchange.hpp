@@ -393,6 +393,9 @@ class Exchange {
   void set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead);
   /// The origin in the key of this node's provisional swarms.
   [[nodiscard]] std::string provisional_origin(const std::string& server) const;
+  /// See content::OriginControl::is_segment_pulled.
+  [[nodiscard]] bool is_segment_pulled(TimePoint now, const std::string& server,
+                                       const Digest& stand_in) const;
   /// Whenever the swarm's sparse readers have left for a moment, up to config.extents_ahead_max
   /// further extents of the blob are downloaded.
   void prefetch_when_idle(SwarmId swarm);

@@ -64,7 +64,7 @@ std::vector<Bytes> seeds() {
   for (const auto kind : {PaceMessage::Kind::ask, PaceMessage::Kind::answer})
     out.push_back(PaceMessage{kind, "https://registry.test:443"}.encode());
   out.push_back(PrecedenceMessage{}.encode());
-  out.push_back(NodeStatus{1, true, true, WavePlace{{}, 2}}.encode({}));
+  out.push_back(NodeStatus{1, true, true, WavePlace{{}, 2}, {}, {3}}.encode({}));
   return out;
 }
 

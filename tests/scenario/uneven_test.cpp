@@ -31,16 +31,6 @@ struct UnevenJob {
     }
   }
 
-  /// Replaces the blob with files, of which each reader takes several at a time.
-  void cut_into(std::uint64_t files, std::size_t at_once) {
-    plan.has_files = true;
-    plan.ranges_at_once = at_once;
-    for (sim::JobNode& node : plan.nodes) {
-      node.ranges.clear();
-      for (std::uint64_t i = 0; i < files && !node.is_holder; ++i)
-        node.ranges.push_back({size * i / files, size * (i + 1) / files});
-    }
-  }
   /// The last node gets this share of the rate, and asks first.
   sim::JobNode& slow_first(double share) {
     sim::JobNode& node = plan.nodes.back();
@@ -94,6 +84,36 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.35);
   }
 
+  TEST_CASE("so do eight files at once, for nodes that start within half a second") {
+    for (const std::uint64_t seed : sim::seeds(4)) {
+      CAPTURE(seed);
+      sim::JobChoices choices;
+      choices.nodes = choices.files = 9;
+      choices.files_at_once = 8;
+      choices.zones = 3;
+      choices.holders = 1 - seed % 2;
+      choices.slow = choices.uplink = 0;
+      choices.mib = 58;
+      choices.mbit = 40;
+      choices.spread_ms = 500;
+      const sim::JobPlan plan = sim::JobPlan::draw(seed, choices);
+      CHECK(sim::run_job(plan).crossing_bytes <= plan.blob_bytes * 23 / 10);
+    }
+  }
+
+  TEST_CASE("a holder sends one copy for readers of slices and of the whole blob together") {
+    UnevenJob job(9, 1, 1);
+    for (std::uint64_t i = 0; i < 4; ++i) {
+      sim::JobNode& node = job.plan.nodes[1 + i];
+      node.pattern = sim::ReadPattern::slice;
+      node.ranges = {{UnevenJob::size * i / 4, UnevenJob::size * (i + 1) / 4}};
+    }
+    job.run();
+    CHECK(UnevenJob::copies(job.result.nodes[0].sent_bytes) <= 1.15);
+    CHECK(job.from_origin() <= 0.05);
+    CHECK(job.slowest <= 1.2);
+  }
+
   TEST_CASE("a zone with a holder serves itself") {
     UnevenJob job(9, 3, 3);
     job.run();
@@ -145,7 +165,7 @@ TEST_SUITE("scenario/uneven") {
         CAPTURE(share);
         CAPTURE(holders);
         UnevenJob job(4, 1, holders);
-        job.cut_into(9, 8);
+        job.plan.cut_into(9, 8);
         job.slow_first(share);
         job.run();
         CHECK(job.slowest <= 1.2);
@@ -158,7 +178,7 @@ TEST_SUITE("scenario/uneven") {
 
   TEST_CASE("nor does one whose link has slowed down since its test") {
     UnevenJob job(5, 1, 0);
-    job.cut_into(12, 3);
+    job.plan.cut_into(12, 3);
     job.slow_first(0.4);
     job.plan.slows_at_start = true;
     SUBCASE("in the same wave") {}
@@ -180,10 +200,10 @@ TEST_SUITE("scenario/uneven") {
   TEST_CASE("a slow node goes on fetching if the faster ones have no credential") {
     UnevenJob job(3, 1, 0);
     job.slow_first(0.4);
-    job.cut_into(32, 8);
+    job.plan.cut_into(32, 8);
     job.plan.nodes[0].is_keyless = job.plan.nodes[1].is_keyless = true;
     job.run();
-    CHECK(job.slowest <= 1.5 / 0.4);
+    CHECK(job.slowest <= 1.35 / 0.4);
   }
 
   TEST_CASE("a scarce origin makes no node slow") {
@@ -222,7 +242,7 @@ TEST_SUITE("scenario/uneven") {
         CAPTURE(files);
         CAPTURE(holders);
         UnevenJob job(6, 1, holders);
-        job.cut_into(files, 3);
+        job.plan.cut_into(files, 3);
         job.spread_starts(2500ms);
         job.run();
         CHECK(job.slowest <= 1.2);
@@ -257,10 +277,8 @@ TEST_SUITE("scenario/uneven") {
       second.is_corrupt = trouble == 1;
       second.rate *= trouble == 2 ? 0.1 : 0.99;
       job.run();
-      // The corrupt node still takes half of the first node's uplink.
-      CHECK(job.slowest <= (second.is_corrupt ? 2 : 1.5));
-      // What the faulty node has fetched may be lost.
-      CHECK(job.from_origin() - UnevenJob::copies(job.result.nodes[1].traffic.from_origin) <= 1.2);
+      CHECK(job.slowest <= 1.5);
+      CHECK(job.from_origin() <= 1.2);
     }
   }
 

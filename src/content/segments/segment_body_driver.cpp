@@ -10,6 +10,8 @@
 namespace waggle::mirror {
 namespace {
 
+constexpr int fetches_per_slot = 2;
+
 content::Async<bool> locate_segment(SegmentFetches* fetches, SourcedVersion object,
                                     std::uint64_t index) {
   co_return co_await fetches->locate(std::move(object), index);
@@ -115,7 +117,7 @@ void SegmentBody::open_slot(Slot& slot) {
       fetches_->running(object_, index) || fetches_->parked().reach(object_, slot.part.first);
   const bool is_worth_chunks = object_.known->pattern.add_part(slot.part) || plan_.is_bulk ||
                                object_.source->always_shares || is_running;
-  slot.fetches_left = on_piece_ || is_worth_chunks ? 2 : 0;
+  slot.fetches_left = on_piece_ || is_worth_chunks ? fetches_per_slot : 0;
   if (is_running || slot.fetches_left == 0 || fetches_->held(object_, index))
     return open_reader(slot);
   slot.is_locating = true;
@@ -158,6 +160,9 @@ void SegmentBody::open_reader(Slot& slot) {
                            (running->blob->has_bytes() || running->blob->is_under_way());
   slot.piece =
       is_arriving || slot.has_tried_holders ? std::nullopt : fetches_->held(object_, slot.index());
+  if (slot.piece && !is_sparse && !on_piece_ && slot.fetches_left == fetches_per_slot &&
+      fetches_->can_follow(object_, slot.index(), *slot.piece))
+    slot.piece.reset();
   if (slot.piece) {
     slot.has_tried_holders = true;
     fetches_->copies().open_segment(source.subject.item, lease_, slot.piece->digest);

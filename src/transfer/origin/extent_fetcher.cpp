@@ -42,8 +42,7 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       sources_(sources),
       requests_(requests) {}
 
-void ExtentFetcher::granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
-  held_.note_grant(extent, attempt);
+void ExtentFetcher::granted(TimePoint now, ExtentIndex extent) {
   work_.claims_changed();
   if (blob_.is_ended() || blob_.is_proven() || readers_.empty() || upstream_.is_denied())
     return held_.decline(now, extent);

@@ -28,7 +28,7 @@ class ExtentFetcher {
                 HeldClaims& held, const MulticastChannel& multicast, const ChunkSources& sources,
                 OriginRequests& requests);
 
-  void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
+  void granted(TimePoint now, ExtentIndex extent);
   /// A fetch that has delivered bytes finishes its current chunk.
   void revoked(TimePoint now, ExtentIndex extent);
   /// Starts the requests that are possible now. It is called after every input.

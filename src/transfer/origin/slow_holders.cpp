@@ -94,7 +94,7 @@ bool SlowHolders::judge(TimePoint now) {
   origin.rate =
       was_slow ? origin.rate * static_cast<double>(std::max<std::size_t>(1, requests_.open_count()))
                : std::min(origin.rate, tuning_.origin_rate_max) / static_cast<double>(wanters);
-  origin.rate = std::min(origin.rate, paces_.own_limit());
+  origin.rate = std::min(origin.rate, static_cast<double>(paces_.own_limit()));
   if (const NodeStatus& own = candidates_.board().own(); own.is_slow)
     origin.rate = std::min(origin.rate, static_cast<double>(own.rate));
   const Duration from_origin =

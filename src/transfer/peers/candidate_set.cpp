@@ -196,9 +196,20 @@ void CandidateSet::put_suppliers_first(std::vector<NodeId>& holders,
 
 std::optional<SupplierRank> CandidateSet::supplier_rank(const NodeId& node) const {
   const PeerCandidate* candidate = find(node);
-  if (candidate == nullptr || (!candidate->holder && candidate->order != WaveOrder::earlier))
-    return std::nullopt;
-  return waves_.rank(node, candidate->holder, is_far(node));
+  if (candidate == nullptr) return std::nullopt;
+  const bool is_holder = only_supplies(node, *candidate);
+  if (!is_holder && candidate->order != WaveOrder::earlier) return std::nullopt;
+  return waves_.rank(node, is_holder, is_far(node));
+}
+
+// A provisional swarm has no holders. A node that has finished calls itself partial, but names no
+// ranges.
+bool CandidateSet::has_finished_segment(const NodeId& node) const {
+  return blob_.is_provisional() && partial_.contains(node) && !partial_.names_ranges(node);
+}
+
+bool CandidateSet::only_supplies(const NodeId& node, const PeerCandidate& candidate) const {
+  return candidate.holder || (has_finished_segment(node) && !board_.of(node).place);
 }
 
 // Readers of slices need each other's ranges, whenever they began.
@@ -209,11 +220,9 @@ void CandidateSet::plan_waves() {
   has_finisher_ = false;
   for (auto& [node, candidate] : candidates_) {
     candidate.order = WaveOrder::same;
-    // A node with a finished segment also calls itself partial, but names no ranges.
-    const bool reads_ranges =
-        blob_.is_provisional() ? partial_.names_ranges(node) : partial_.contains(node);
+    const bool reads_ranges = partial_.contains(node) && !has_finished_segment(node);
     if (!has_waves || reads_ranges || candidate.dead_end || (is_fenced && is_far(node))) continue;
-    candidate.order = waves_.add(node, candidate.holder);
+    candidate.order = waves_.add(node, only_supplies(node, candidate));
     if (candidate.order == WaveOrder::later && !candidate.holder)
       candidate.has_followed = had_followers_ = true;
     if (candidate.holder && candidate.was_wanter && candidate.order == WaveOrder::same &&
@@ -298,20 +307,26 @@ void CandidateSet::widen_reach() {
 
 bool CandidateSet::takes_at_supplier(const NodeId& node) const {
   return zone_of(node) == zones_.supplier() && is_in_own_group(node) &&
-         (board_.has_waves() || !is_slow(hop_name(node)));
+         (board_.has_waves() ? board_.order_by_rate(board_.of(node)) != WaveOrder::later
+                             : !is_slow(hop_name(node)));
+}
+
+// A reader of the whole blob goes in order, and may get to a range only at the end.
+bool CandidateSet::takes_in_time(const NodeId& node, ChunkIndex chunk) const {
+  return partial_.contains(node) ? partial_.wants(node, chunk) : !is_own_partial_;
 }
 
 bool CandidateSet::is_taken_at_supplier(ChunkIndex chunk) const {
   return has_zones_ && zones_.supplier() != zones_.own() &&
          std::ranges::any_of(row_.others(), [&](const NodeId& node) {
-           return takes_at_supplier(node) && partial_.wants(node, chunk);
+           return takes_at_supplier(node) && takes_in_time(node, chunk);
          });
 }
 
 bool CandidateSet::is_named_by_faster(ChunkIndex chunk) const {
   return board_.own().is_slow && std::ranges::any_of(row_.others(), [&](const NodeId& node) {
-           return partial_.contains(node) && partial_.wants(node, chunk) &&
-                  !board_.of(node).is_slow;
+           return (partial_.contains(node) || (has_holders() && is_in_own_group(node))) &&
+                  takes_in_time(node, chunk) && !board_.of(node).is_slow;
          });
 }
 

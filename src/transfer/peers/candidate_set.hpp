@@ -62,10 +62,15 @@ class CandidateSet {
   void set_own_partial(bool is_partial) {
     if (std::exchange(is_own_partial_, is_partial) != is_partial) members_changed();
   }
-  /// Readers of ranges and readers of the whole blob divide a holder's blocks by different rules.
-  /// Each group therefore relays them only within itself.
+  /// True if readers of the whole blob take a holder's chunks under leases too, as readers of
+  /// ranges always do. Otherwise the holder sends one copy for each kind of reader.
+  [[nodiscard]] bool do_all_lease() const {
+    return (is_own_partial_ || partial_.has_slice_readers()) && !board_.has_old_members() &&
+           !node_.is_cluster_large();
+  }
+  /// A holder's blocks are relayed only among nodes that divide them by the same rule.
   [[nodiscard]] bool is_in_own_group(const NodeId& node) const {
-    return partial_.contains(node) == is_own_partial_ &&
+    return (partial_.contains(node) == is_own_partial_ || do_all_lease()) &&
            (!has_zones_ || zones_.is_in_group(zone_of(node)));
   }
   [[nodiscard]] bool is_all_whole() const { return partial_.empty() && !is_own_partial_; }
@@ -81,7 +86,7 @@ class CandidateSet {
   /// True if a node in the supplier's zone is expected to take the chunk for this one.
   [[nodiscard]] bool is_taken_at_supplier(ChunkIndex chunk) const;
 
-  /// True if this node is slow, and a faster reader of ranges wants the chunk too.
+  /// True if this node is slow, and a faster one would take the chunk under a lease.
   [[nodiscard]] bool is_named_by_faster(ChunkIndex chunk) const;
   [[nodiscard]] const StatusBoard& board() const { return board_; }
   /// Only the wanters of this node's own wave are in the row.
@@ -192,6 +197,10 @@ class CandidateSet {
   void plan_waves();
   void put_suppliers_first(std::vector<NodeId>& holders, std::vector<NodeId>& wanters) const;
   [[nodiscard]] bool takes_at_supplier(const NodeId& node) const;
+  [[nodiscard]] bool has_finished_segment(const NodeId& node) const;
+  /// True for a holder, and for a node that has the segment and has left its wave.
+  [[nodiscard]] bool only_supplies(const NodeId& node, const PeerCandidate& candidate) const;
+  [[nodiscard]] bool takes_in_time(const NodeId& node, ChunkIndex chunk) const;
   void put_neighbours_first(std::vector<NodeId>& wanters);
   void mix_zones(std::vector<NodeId>& nodes) const;
   /// Returns true if the node was not slow before and is slow afterwards.

@@ -12,7 +12,8 @@ void FeederRelief::note_signer(TimePoint now, const NodePublicKey& signer) {
 
 bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
   const Session* session = sessions_.find(peer.session);
-  return (peer.order == WaveOrder::later && !peer.all) ||
+  return (peer.order == WaveOrder::later &&
+          (!peer.all || candidates_.board().of(peer.node).is_slow)) ||
          (session != nullptr && now < session->feeds_until);
 }
 

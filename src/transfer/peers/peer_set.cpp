@@ -71,20 +71,19 @@ void PeerSet::uncount(const NodeId& node) {
 
 void PeerSet::set_in_reach(const NodeId& node, bool is_in_reach) {
   SwarmPeer& peer = peers_.at(node);
-  if (peer.is_in_reach == is_in_reach) return;
-  const bool was_counted = peer.counted;
-  uncount(node);
-  peer.is_in_reach = is_in_reach;
-  if (was_counted) count(peer);
-  work_.wake_all_peers();
+  if (peer.is_in_reach != is_in_reach) change_standing(peer, is_in_reach, peer.order);
 }
 
 void PeerSet::set_role(const NodeId& node, WaveOrder order, bool is_spared) {
   SwarmPeer& peer = peers_.at(node);
   if (std::exchange(peer.is_spared, is_spared) && !is_spared) work_.wake_peer(node);
-  if (peer.order == order) return;
+  if (peer.order != order) change_standing(peer, peer.is_in_reach, order);
+}
+
+void PeerSet::change_standing(SwarmPeer& peer, bool is_in_reach, WaveOrder order) {
   const bool was_counted = peer.counted;
-  uncount(node);
+  uncount(peer.node);
+  peer.is_in_reach = is_in_reach;
   peer.order = order;
   if (was_counted) count(peer);
   work_.wake_all_peers();

@@ -153,6 +153,8 @@ class PeerSet {
 
  private:
   void count(SwarmPeer& peer);
+  /// Both decide whether its chunks count as available.
+  void change_standing(SwarmPeer& peer, bool is_in_reach, WaveOrder order);
   SwarmPeer* record_response(SessionId session, const NodeId& node);
   [[nodiscard]] const SwarmTuning::Peers& tuning() const { return node_.tuning().peers; }
 

@@ -37,8 +37,7 @@ Result<PaceMessage> PaceMessage::decode(ByteView payload) {
 
 void PeerPaces::set_limits(std::uint64_t upload, std::uint64_t download) {
   upload_limit_ = upload;
-  own_limit_ = static_cast<double>(
-      std::min(upload > 0 ? upload : UINT64_MAX, download > 0 ? download : UINT64_MAX));
+  own_limit_ = std::min(upload > 0 ? upload : UINT64_MAX, download > 0 ? download : UINT64_MAX);
 }
 
 void PeerPaces::ask(TimePoint now, const NodeId& holder, const std::string& origin) {

@@ -46,7 +46,7 @@ class PeerPaces {
   /// nullopt if the holder has no limit, or has not said so lately.
   [[nodiscard]] std::optional<double> upload_limit(TimePoint now, const NodeId& holder) const;
   /// The most that this node's own limits let it fetch and pass on [bytes/s].
-  [[nodiscard]] double own_limit() const { return own_limit_; }
+  [[nodiscard]] std::uint64_t own_limit() const { return own_limit_; }
   /// The payload that has come from all peers, of all blobs.
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
 
@@ -61,7 +61,7 @@ class PeerPaces {
   OutputQueue& out_;
   std::map<NodeId, Holder> holders_;
   std::uint64_t upload_limit_ = 0;
-  double own_limit_ = static_cast<double>(UINT64_MAX);
+  std::uint64_t own_limit_ = UINT64_MAX;
   std::uint64_t received_bytes_ = 0;
 };
 

@@ -49,9 +49,8 @@ void RequestServer::on_request(TimePoint now, SessionId session, const NodeId& n
                               (candidates_.partial().contains(node) ||
                                out_.sessions().has_relay_backlog(now, tuning().backlog_max));
   // BUSY holds for all chunks, and a reader of ranges may need others that only this node has.
-  constexpr std::uint32_t pushed_retry_ms = 100;
   if (would_go_twice && candidates_.partial().contains(node))
-    return out_.send(session, BusyMessage{blob_.tag(), pushed_retry_ms});
+    return out_.send(session, BusyMessage{blob_.tag(), short_retry_ms});
   if (would_go_twice || (!asker.is_served() && is_busy_fetching(now, chunk, node)))
     return out_.send(session, BusyMessage{blob_.tag(), busy_retry_ms(asker)});
   if (!out_.admit_request(now, session, message, layout.chunk_size(chunk))) return;

@@ -102,8 +102,10 @@ bool SeedStriper::is_untaken(TimePoint now, const SwarmPeer& seeder, ChunkIndex 
       leased_.is_denied(chunk) || leased_.contains(chunk))
     return false;
   const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
-  if (relayed != nullptr ? now - relayed->touched < tuning().silence_max
-                         : !assembler_.is_unassigned(chunk))
+  if (relayed == nullptr && !assembler_.is_unassigned(chunk)) return false;
+  // A rotation fills the chunks that it has begun, unless its takers have changed to leases.
+  const bool may_be_left = seeding_.do_all_lease() && !readers_.are_sparse();
+  if (relayed != nullptr && !may_be_left && now - relayed->touched < tuning().silence_max)
     return false;
   if (seeding_.leaves_to_others(chunk) && stalled_for(now, chunk) < tuning().silence_max)
     return false;
@@ -175,6 +177,8 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
   const std::size_t rank = seeding_.rank();
   const Duration step = seeding_.takeover_step(now);
   const bool is_quiet = seeding_.is_quiet(now);
+  // A taker that runs ahead also fills the links of the few others, whose own shares then stall.
+  const bool keeps_step = by_chunks || seeding_.takes_for_other_zones();
   std::optional<std::pair<ChunkIndex, std::size_t>> found;
   std::size_t found_place = SIZE_MAX;
   std::optional<std::size_t> first;
@@ -186,7 +190,7 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
       continue;
     if (relayed != nullptr && relays_.download(chunk)->submitted) continue;
     first = first.value_or(*i);
-    if (by_chunks && is_too_far_ahead(*i - *first)) break;
+    if (keeps_step && is_too_far_ahead(*i - *first)) break;
     // Other peers that have the chunk come before the seeder.
     const std::size_t handicap = peers_.availability().is_spreading(chunk) ? 1 : 0;
     const auto steps = static_cast<std::size_t>(stalled_for(now, chunk) / step);

@@ -33,9 +33,16 @@ class SeedingPolicy {
   /// How many nodes take shares. Hundreds of nodes do not all know each other, and a holder has no
   /// sessions for them all, so in a large cluster only the first few by id do.
   [[nodiscard]] std::size_t taker_count() const;
+  [[nodiscard]] bool takes_for_other_zones() const {
+    const CandidateSet::Group group = candidates_.own_group();
+    return group.takers <= group.others;
+  }
   /// This node's place in the rotation.
   [[nodiscard]] std::size_t rank() const { return candidates_.own_group().rank; }
-  [[nodiscard]] bool uses_leases() const { return readers_.are_sparse(); }
+  [[nodiscard]] bool uses_leases() const {
+    return readers_.are_sparse() || candidates_.do_all_lease();
+  }
+  [[nodiscard]] bool do_all_lease() const { return candidates_.do_all_lease(); }
   [[nodiscard]] bool takes_share() {
     return is_striped() && (uses_leases() || rank() < taker_count());
   }

@@ -162,13 +162,15 @@ std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName
                                               std::uint32_t stripe_bytes, bool has_entered) {
   const std::vector<HopName> far = take_outside(candidates_.zones().own(), hops);
   move_slow_to_leaves(hops);
-  const bool hands_over = hops.size() >= (far.empty() ? 2 : 1) &&
-                          out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
-                                                            leeway() * relay_fan * stripe_bytes);
+  bool hands_over = hops.size() >= (far.empty() ? 2 : 1) &&
+                    out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
+                                                      leeway() * relay_fan * stripe_bytes);
   if (hands_over) {
     const auto heir =
         hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));
     std::rotate(hops.begin(), heir, heir + 1);
+    // The stripe would skip a busy heir, and come back to it from another zone.
+    hands_over = far.empty() || has_room(hops.front());
   }
   // Other zones must not wait behind a slow node.
   hops.insert(hands_over && candidates_.is_slow(hops.front()) ? hops.begin() : hops.end(),
@@ -288,11 +290,21 @@ bool RelayTopology::needs_nothing(HopName hop) {
   return node == nullptr ? hop == hop_name(node_.id()) : candidates_.find(*node)->holder;
 }
 
-std::optional<std::uint64_t> RelayTopology::backlog_of(HopName hop) {
+const Session* RelayTopology::session_of(HopName hop) {
   const NodeId* node = candidates_.resolve(hop);
   const auto session = node == nullptr ? std::nullopt : out_.sessions().newest(*node);
-  if (!session) return std::nullopt;
-  return candidates_.is_slow(hop) ? slow_hop_backlog : out_.sessions().find(*session)->relay_unsent;
+  return session ? out_.sessions().find(*session) : nullptr;
+}
+
+std::optional<std::uint64_t> RelayTopology::backlog_of(HopName hop) {
+  const Session* session = session_of(hop);
+  if (session == nullptr) return std::nullopt;
+  return candidates_.is_slow(hop) ? slow_hop_backlog : session->relay_unsent;
+}
+
+bool RelayTopology::has_room(HopName hop) {
+  const Session* session = session_of(hop);
+  return session == nullptr || session->has_relay_room();
 }
 
 std::size_t RelayTopology::least_backlogged(const std::vector<HopName>& hops, std::size_t begin) {

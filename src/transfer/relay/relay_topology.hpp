@@ -86,6 +86,10 @@ class RelayTopology {
   bool needs_nothing(HopName hop);
   /// Relayed bytes queued for the hop: very many for a slow one, empty without a session.
   std::optional<std::uint64_t> backlog_of(HopName hop);
+  /// False if the queue for the hop is full.
+  [[nodiscard]] bool has_room(HopName hop);
+  /// Null without a session.
+  [[nodiscard]] const Session* session_of(HopName hop);
   /// The index of the least-backlogged hop in a random sample of those from `begin` on.
   std::size_t least_backlogged(const std::vector<HopName>& hops, std::size_t begin);
   /// Swaps slow hops that would forward the stripe with the last leaves.

@@ -62,9 +62,11 @@ struct Session {
   }
 };
 
+inline constexpr std::uint32_t short_retry_ms = 100;
+
 /// What BUSY says to the other end: it has much to come already, or others are to be done first.
 [[nodiscard]] inline std::uint32_t busy_retry_ms(const Session& session) {
-  return session.unsent_blocks > 0 ? 100 : 1000;
+  return session.unsent_blocks > 0 ? short_retry_ms : 1000;
 }
 
 /// At most one per SessionId; two of one node are allowed (simultaneous dials). Iteration is in id

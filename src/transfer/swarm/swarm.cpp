@@ -210,7 +210,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
     pull_.responses.on_reject(now, session, node, *reject);
   } else if (const auto* busy = std::get_if<BusyMessage>(&message)) {
-    pull_.responses.on_busy(now, session, node, *busy);
+    on_busy(now, session, node, *busy);
   } else if (std::holds_alternative<GetMidstatesMessage>(message)) {
     pull_.server.on_get_midstates(session, node);
   } else if (const auto* midstates = std::get_if<MidstatesMessage>(&message)) {
@@ -238,6 +238,14 @@ void Swarm::on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage
   state_.readers.set_crowd_in_order(state_.candidates.partial().do_all_read_in_order());
   state_.fetches.window().forget(now, node);
   relay_.forwarder.serve_joiners(now);
+}
+
+// Other nodes wait for the chunks that this one has leased, so it does not stay away for long.
+void Swarm::on_busy(TimePoint now, SessionId session, const NodeId& node, BusyMessage message) {
+  const SwarmPeer* peer = state_.peers.find(node);
+  if (peer != nullptr && peer->all && relay_.seeding.uses_leases())
+    message.retry_ms = std::min(message.retry_ms, short_retry_ms);
+  pull_.responses.on_busy(now, session, node, message);
 }
 
 void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
@@ -535,7 +543,7 @@ std::optional<TimePoint> Swarm::starving_since(TimePoint now) const {
   return since && now - *since >= tuning_.starving_after ? since : std::nullopt;
 }
 
-void Swarm::report(NodeActivity& activity) const {
+void Swarm::report(TimePoint now, NodeActivity& activity) const {
   if (state_.readers.empty() || blob().is_proven() || blob().is_ended()) return;
   ++activity.downloads;
   if (state_.readers.are_partial()) {
@@ -551,6 +559,10 @@ void Swarm::report(NodeActivity& activity) const {
     if (state_.peers.ready_count() > 0) activity.fetches_for_others = true;
   }
   state_.suppliers.report_lag(activity);
+  if (blob().is_provisional() && state_.candidates.board().has_waves() &&
+      (state_.candidates.is_following() ||
+       !relay_.timer.saw_stripe_within(now, now - blob().began())))
+    state_.suppliers.report_pulled_segment(activity);
 }
 
 SwarmStatus Swarm::status() const {

@@ -53,7 +53,7 @@ class Swarm {
     origin_.handover.update(now);
     state_.held.note_grant(extent, attempt);
     if (origin_.handover.blocks_claims()) return state_.held.decline(now, extent);
-    origin_.extents.granted(now, extent, attempt);
+    origin_.extents.granted(now, extent);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
   void trio_unreachable(TimePoint now);
@@ -113,11 +113,12 @@ class Swarm {
   /// Set if a client has waited for so long that the swarm goes before the others.
   [[nodiscard]] std::optional<TimePoint> starving_since(TimePoint now) const;
   [[nodiscard]] SwarmStatus status() const;
-  void report(NodeActivity& activity) const;
+  void report(TimePoint now, NodeActivity& activity) const;
   void check_invariants() const;
 
  private:
   void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
+  void on_busy(TimePoint now, SessionId session, const NodeId& node, BusyMessage message);
   void on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message);
   void count_peer(TimePoint now, const SwarmPeer* peer);
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);

@@ -33,8 +33,7 @@ class LinkJudge {
 
   [[nodiscard]] std::optional<TimePoint> deadline() const;
   /// In bytes per second; 0: unknown. A lossy link counts half: TCP fills it only while it is idle
-  /// and
-  /// round trips are short.
+  /// and round trips are short.
   [[nodiscard]] std::uint64_t rate() const {
     return std::min(is_lossy_ ? rate_ / 2 : rate_, limit_);
   }

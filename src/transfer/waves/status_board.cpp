@@ -35,10 +35,11 @@ void StatusBoard::heard(TimePoint now, const NodeId& from, NodeStatus status) {
   Entry& entry = others_[from];
   keep_estimate(status.place, entry.status.place);
   keep_estimate(status.feeds, entry.status.feeds);
+  entry.status.segments = status.segments;  // no open swarm depends on them
   is_changed_ = is_changed_ || status != entry.status;
   slow_others_ += status.is_slow ? 1 : 0;
   slow_others_ -= entry.status.is_slow ? 1 : 0;
-  entry = {status, now};
+  entry = {std::move(status), now};
 }
 
 void StatusBoard::publish(TimePoint now, const NodeStatus& status) {
@@ -66,7 +67,7 @@ void StatusBoard::tell(TimePoint now, const NodeId& node) {
 }
 
 const NodeStatus& StatusBoard::of(const NodeId& node) const {
-  static constexpr NodeStatus unknown;
+  static const NodeStatus unknown;
   const Entry* entry = find_in(others_, node);
   return entry == nullptr ? unknown : entry->status;
 }
@@ -74,6 +75,21 @@ const NodeStatus& StatusBoard::of(const NodeId& node) const {
 bool StatusBoard::has_waves() const {
   return node_.config().sends_status && node_.config().relays && !has_old_members_ &&
          !node_.is_cluster_large() && out_.sessions().find(group_session) == nullptr;
+}
+
+bool StatusBoard::names_segments() const {
+  return has_waves() && std::ranges::any_of(others_, [](const auto& other) {
+           return !other.second.status.segments.empty();
+         });
+}
+
+bool StatusBoard::is_pulled(TimePoint now, const SwarmTag& tag) const {
+  return std::ranges::any_of(others_, [&](const auto& other) {
+    const Entry& entry = other.second;
+    return now - entry.heard < 2 * status_period && !entry.status.is_slow &&
+           std::ranges::count(entry.status.segments, NodeStatus::mark_of(tag)) > 0 &&
+           !node_.is_far(other.first);
+  });
 }
 
 WaveOrder StatusBoard::order_by_rate(const NodeStatus& other) const {

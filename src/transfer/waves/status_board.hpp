@@ -65,6 +65,9 @@ class StatusBoard {
   [[nodiscard]] bool has_old_members() const { return has_old_members_; }
   /// False if the nodes could not agree on waves, or multicast reaches them all anyway.
   [[nodiscard]] bool has_waves() const;
+  [[nodiscard]] bool names_segments() const;
+  /// True if a node that this one could follow is pulling in that provisional swarm.
+  [[nodiscard]] bool is_pulled(TimePoint now, const SwarmTag& tag) const;
   /// Slow nodes come after all others, unless they are too many for a chain.
   [[nodiscard]] WaveOrder order_by_rate(const NodeStatus& other) const;
   [[nodiscard]] WaveOrder order(const NodeStatus& other) const;

@@ -1,5 +1,6 @@
 // Nobody is spared while the chosen suppliers leave the link idle or the swarm stalls.
 #include "transfer/waves/supplier_choice.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 
@@ -7,6 +8,7 @@ namespace waggle::transfer {
 namespace {
 
 constexpr std::size_t clear_lead_chunks = 4;
+constexpr Duration news_wait_max = std::chrono::milliseconds(300);
 constexpr Duration held_back_max = std::chrono::seconds(1);
 constexpr Duration supplier_silence_max =
     std::chrono::seconds(4);  // less than a follower's readers wait
@@ -14,6 +16,10 @@ constexpr Duration supplier_silence_max =
 }  // namespace
 
 std::optional<SupplierRank> SupplierChoice::rank_of(const SwarmPeer& peer) const {
+  // A reader of ranges that has named none yet looks like a node that has finished the segment.
+  if (blob_.is_provisional() && peer.counted && peer.order != WaveOrder::earlier &&
+      !peer.have.all())
+    return std::nullopt;
   return peer.banned || !peer.is_in_reach ? std::nullopt : candidates_.supplier_rank(peer.node);
 }
 
@@ -38,9 +44,16 @@ std::size_t SupplierChoice::chunks_of(const SupplierRank& least) const {
   return most;
 }
 
+bool SupplierChoice::awaits_news(TimePoint now) const {
+  const bool is_registered = blob_.layout().chunk_count() > 1 && !is_transient(blob_.key());
+  return is_registered && !candidates_.has_news() && now - blob_.began() < news_wait_max;
+}
+
 // Only the node just behind a weak link passes it. If all did, they would overrun the first node.
 std::optional<SupplierRank> SupplierChoice::choose(TimePoint now) {
   const auto best = candidates_.is_following() ? best_rank(std::nullopt) : std::nullopt;
+  // The index names only holders. The nodes just ahead are known a round trip later.
+  if (best && !best->is_free && awaits_news(now)) return SupplierRank();
   const auto second = best ? best_rank(best) : std::nullopt;
   if (!second) {
     supplied_at_ = now;
@@ -83,6 +96,15 @@ void SupplierChoice::update(TimePoint now) {
   }
 }
 
+void SupplierChoice::report_pulled_segment(NodeActivity& activity) const {
+  const auto has_more = [this](const auto& entry) {
+    return entry.second.have.count() > blob_.have().count();
+  };
+  if (activity.segments.size() < NodeStatus::segments_max &&
+      std::ranges::any_of(peers_.all(), has_more))
+    activity.segments.push_back(NodeStatus::mark_of(blob_.tag()));
+}
+
 void SupplierChoice::report_lag(NodeActivity& activity) const {
   if (!candidates_.is_following()) return;
   const StatusBoard& board = candidates_.board();
@@ -93,8 +115,11 @@ void SupplierChoice::report_lag(NodeActivity& activity) const {
   const std::size_t level = blob_.have().count() + 1;  // one chunk is always under way
   std::size_t front = level;
   for (const auto& [node, peer] : peers_.all()) {
-    if (peer.order != WaveOrder::earlier) continue;
     const NodeStatus& other = board.of(node);
+    if (peer.order == WaveOrder::later && peer.counted && !peer.all && !other.is_slow &&
+        peer.have.count() + clear_lead_chunks <= blob_.have().count())
+      activity.has_successor = true;
+    if (peer.order != WaveOrder::earlier) continue;
     if (peer.link != SwarmPeer::Link::ready || board.order_by_rate(other) != WaveOrder::same)
       activity.must_follow = true;
     if (peer.counted) front = std::max(front, peer.have.count());

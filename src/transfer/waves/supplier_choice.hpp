@@ -20,6 +20,8 @@ class SupplierChoice {
 
   /// Sets the role of each peer. Due when peers or statuses have changed, and at each tick.
   void update(TimePoint now);
+  /// Names this provisional swarm if it is behind a peer.
+  void report_pulled_segment(NodeActivity& activity) const;
   /// Adds how far this swarm is behind the wave ahead.
   void report_lag(NodeActivity& activity) const;
 
@@ -31,6 +33,7 @@ class SupplierChoice {
       const std::optional<SupplierRank>& above) const;
   /// The most chunks that a supplier of at least this rank has.
   [[nodiscard]] std::size_t chunks_of(const SupplierRank& least) const;
+  [[nodiscard]] bool awaits_news(TimePoint now) const;
   /// The worst rank that may be asked; empty: any.
   [[nodiscard]] std::optional<SupplierRank> choose(TimePoint now);
 

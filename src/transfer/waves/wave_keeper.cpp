@@ -18,9 +18,8 @@ constexpr double full_uplink_share = 0.6;
 
 }  // namespace
 
-void WaveKeeper::set_limits(std::uint64_t upload, std::uint64_t download) {
-  judge_.set_limit(
-      std::min(upload > 0 ? upload : UINT64_MAX, download > 0 ? download : UINT64_MAX));
+void WaveKeeper::set_limit(std::uint64_t limit) {
+  judge_.set_limit(limit);
   wake(read_at_);  // any past time makes it due
 }
 
@@ -58,7 +57,8 @@ void WaveKeeper::wake(TimePoint now) {
 
 void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
   const auto flow = static_cast<std::uint64_t>(received_.at(now));
-  if (!activity.fetches_for_others || !began_ || 3 * flow >= 2 * judge_.rate())
+  if (!activity.fetches_for_others || !began_ ||
+      !is_clearly_faster(judge_.rate(), std::max<std::uint64_t>(flow, 1)))
     fetching_since_ = now;
   if (now - fetching_since_ >= wave_gap_max) judge_.fetches_at(now, flow);
   downloads_ = activity.downloads;
@@ -68,6 +68,7 @@ void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
   // A reader of a few ranges would notice a test.
   judge_.advance(now,
                  !node_.view().is_paused(now) && (activity.reads_whole || !activity.reads_ranges));
+  status_.segments = activity.segments;
   status_.rate = judge_.rate();
   status_.is_slow = judge_.is_slow();
   status_.is_fetching = began_ && fetched_at_ > *began_ && now - fetched_at_ < wave_gap_max;
@@ -83,7 +84,7 @@ void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
   if (activity.reads_whole) {
     read_at_ = now;
     if (!began_) {
-      began_ = lagged_at_ = now;
+      began_ = lagged_at_ = useful_at_ = now;
       status_.place = {now};
     }
   } else if (began_ && now - read_at_ >= wave_gap_max) {
@@ -93,6 +94,7 @@ void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
     judge_.downloads_ended(now);
   }
   if (!began_) return;
+  step_back_if_passed(now, activity);
   for (const auto& [node, entry] : board_.others()) {
     const NodeStatus& other = entry.status;
     if (other.place && other.place->wave > *began_ - wave_width &&
@@ -100,6 +102,16 @@ void WaveKeeper::update_wave(TimePoint now, const NodeActivity& activity) {
       status_.place->wave = std::min(status_.place->wave, other.place->wave);
   }
   update_ticket(now, activity);
+}
+
+// A successor that has banned this node shares its supplier, which halves the rate of all behind.
+void WaveKeeper::step_back_if_passed(TimePoint now, const NodeActivity& activity) {
+  const bool is_held_back =
+      is_clearly_faster(status_.rate, static_cast<std::uint64_t>(received_.at(now)));
+  if (!activity.has_successor || !sent_.empty() || !is_held_back) useful_at_ = now;
+  if (now - useful_at_ < wave_gap_max) return;
+  began_ = useful_at_ = now;
+  status_.place = {now};
 }
 
 // As in Lamport's bakery, equal numbers are ordered by id.

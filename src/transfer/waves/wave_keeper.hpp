@@ -14,11 +14,13 @@ struct NodeActivity {
   std::size_t downloads = 0;
   bool reads_whole = false, reads_ranges = false;
   bool is_fetching = false, fetches_for_others = false;
-  bool follows = false;                 ///< see WavePlan::is_following
-  bool must_follow = false;             ///< however small its lag is
-  std::optional<TimePoint> followed{};  ///< the wave that relays the same blobs
-  std::uint64_t chunk_bytes = 0;        ///< the largest of the swarms that follow
-  std::uint64_t lag_bytes = 0;          ///< what the nodes ahead have and this one lacks
+  bool follows = false;                   ///< see WavePlan::is_following
+  bool must_follow = false;               ///< however small its lag is
+  bool has_successor = false;             ///< an equally fast follower lacks what this node has
+  std::optional<TimePoint> followed{};    ///< the wave that relays the same blobs
+  std::uint64_t chunk_bytes = 0;          ///< the largest of the swarms that follow
+  std::uint64_t lag_bytes = 0;            ///< what the nodes ahead have and this one lacks
+  std::vector<std::uint64_t> segments{};  ///< see NodeStatus
 };
 
 class WaveKeeper {
@@ -27,8 +29,8 @@ class WaveKeeper {
   WaveKeeper(const LocalNode& node, StatusBoard& board, OutputQueue& out)
       : node_(node), board_(board), test_(out), judge_(node, board, test_, out) {}
 
-  /// transfer.max_upload and max_download [bytes/s]; 0: none.
-  void set_limits(std::uint64_t upload, std::uint64_t download);
+  /// See PeerPaces::own_limit.
+  void set_limit(std::uint64_t limit);
   void heard(TimePoint now, const NodeId& from, const NodeStatus& status);
   [[nodiscard]] LinkTest& test() { return test_; }
   /// Payload from a peer or an origin.
@@ -63,6 +65,8 @@ class WaveKeeper {
 
  private:
   void update_wave(TimePoint now, const NodeActivity& activity);
+  /// Moves to the end of the chain if the next follower takes nothing from this node.
+  void step_back_if_passed(TimePoint now, const NodeActivity& activity);
   void update_ticket(TimePoint now, const NodeActivity& activity);
   void update_feeds(TimePoint now);
   /// The wave that the followers should join, if their chain would delay them more than that.
@@ -81,6 +85,7 @@ class WaveKeeper {
   TimePoint read_at_{}, followed_at_{}, lagged_at_{}, fetched_at_{}, fetching_since_{};
   std::map<NodeId, std::uint64_t> sent_;  ///< bytes since `sent_since_`
   TimePoint sent_since_{};
+  TimePoint useful_at_{};           ///< when its place in the chain last cost nobody anything
   std::uint64_t chunk_bytes_ = 0;   ///< of the last NodeActivity
   std::optional<TimePoint> joins_;  ///< the wave that it joins at the next update
 };

@@ -156,17 +156,6 @@ void draw_reads(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   }
 }
 
-void cut_files(const JobChoices& choices, JobPlan& plan) {
-  if (!choices.files) return;
-  plan.has_files = true;
-  plan.ranges_at_once = choices.files_at_once.value_or(3);
-  const std::uint64_t bytes = (plan.blob_bytes - 1) / *choices.files + 1;
-  for (JobNode& node : plan.nodes) {
-    node.pattern = ReadPattern::whole;
-    if (!node.is_holder) node.ranges = cut_ranges({0, plan.blob_bytes}, bytes, bytes);
-  }
-}
-
 }  // namespace
 
 std::uint64_t JobNode::read_bytes() const {
@@ -184,8 +173,19 @@ JobPlan JobPlan::draw(std::uint64_t seed, const JobChoices& choices) {
     Prng prng(streams.next());
     dimension(prng, choices, plan);
   }
-  cut_files(choices, plan);
+  if (choices.files) plan.cut_into(*choices.files, choices.files_at_once.value_or(3));
   return plan;
+}
+
+void JobPlan::cut_into(std::uint64_t files, std::size_t at_once) {
+  has_files = true;
+  ranges_at_once = at_once;
+  for (JobNode& node : nodes) {
+    node.pattern = ReadPattern::whole;
+    node.ranges.clear();
+    for (std::uint64_t i = 0; i < files && !node.is_holder; ++i)
+      node.ranges.push_back({blob_bytes * i / files, blob_bytes * (i + 1) / files});
+  }
 }
 
 SwarmWorldConfig JobPlan::world_config() const {

@@ -86,6 +86,8 @@ struct JobPlan {
   bool slows_at_start = false;    ///< slow nodes were healthy when they tested their links
 
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
+  /// Replaces the blob with files, of which each reader takes several at a time.
+  void cut_into(std::uint64_t files, std::size_t at_once);
   [[nodiscard]] SwarmWorldConfig world_config() const;
   /// One line, without a line break.
   [[nodiscard]] std::string describe() const;

@@ -29,6 +29,7 @@ std::string describe_item(const Item& item) {
   if constexpr (requires { item.relayed; }) add("relayed", item.relayed);
   if constexpr (requires { item.next.size(); }) add("hops", item.next.size());
   if constexpr (requires { item.wanters.size(); }) add("wanters", item.wanters.size());
+  if constexpr (requires { item.slow.size(); }) add("slow", item.slow.size());
   if constexpr (requires { static_cast<int>(item.reason); }) add("reason", item.reason);
   if constexpr (requires { ChunkIndex{item.chunks.front()}; }) {
     for (const ChunkIndex chunk : item.chunks) add("chunk", chunk);

@@ -70,8 +70,9 @@ struct EchoRig {
 TEST_SUITE("transfer/waves") {
   TEST_CASE("a status has the documented bytes, and its times follow the receiver's clock") {
     const TimePoint sent = TimePoint() + 1h;
-    const Bytes bytes = NodeStatus{100, true, false, WavePlace{sent - 5ms, 7}}.encode(sent);
-    CHECK(std::ranges::equal(bytes, as_bytes("\x96\x17\x64\xc3\xc2\x92\x05\x07\xc0")));
+    const Bytes bytes =
+        NodeStatus{100, true, false, WavePlace{sent - 5ms, 7}, {}, {9}}.encode(sent);
+    CHECK(std::ranges::equal(bytes, as_bytes("\x97\x17\x64\xc3\xc2\x92\x05\x07\xc0\x91\x09")));
     CHECK(NodeStatus::decode(sent + 1h, bytes)->place == WavePlace{sent + 1h - 5ms, 7});
     for (std::size_t size = 0; size < bytes.size(); ++size)
       CHECK(!NodeStatus::decode(sent, ByteView(bytes).first(size)));
@@ -88,6 +89,18 @@ TEST_SUITE("transfer/waves") {
             std::clamp<double>(rate / 3, limits::MiB, 140 * limits::MiB));
       CHECK(!rig.keeper.deadline());
     }
+  }
+
+  TEST_CASE("a segment can be followed while a node that is not slow keeps naming it") {
+    EchoRig rig;
+    const SwarmTag tag{{std::byte{9}}};
+    for (const bool is_slow : {true, false}) {
+      const Bytes sent = NodeStatus{.is_slow = is_slow, .segments = {9}}.encode(rig.now);
+      rig.keeper.heard(rig.now, rig.view.members[1], *NodeStatus::decode(rig.now, sent));
+      CHECK(rig.board.is_pulled(rig.now + 1s, tag) == !is_slow);
+    }
+    CHECK(!rig.board.is_pulled(rig.now, SwarmTag{}));
+    CHECK(!rig.board.is_pulled(rig.now + 3s, tag));
   }
 
   TEST_CASE("the test waits while only ranges are read") {
@@ -136,10 +149,10 @@ TEST_SUITE("transfer/waves") {
   TEST_CASE("a rate limit makes a node slow until it is lifted") {
     EchoRig rig;
     rig.hear(1, 5'000'000);
-    for (const std::uint64_t limit : {1'000'000U, 0U}) {
-      rig.keeper.set_limits(limit, 0);
+    for (const bool is_limited : {true, false}) {
+      rig.keeper.set_limit(is_limited ? 1'000'000 : UINT64_MAX);
       rig.run_for(3s);
-      CHECK(rig.board.own().is_slow == (limit > 0));
+      CHECK(rig.board.own().is_slow == is_limited);
     }
   }
 }
