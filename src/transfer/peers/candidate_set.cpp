@@ -218,9 +218,11 @@ void CandidateSet::plan_waves() {
   const bool is_fenced = zones_.mode() == ZonePlan::Mode::fenced;
   waves_.reset(has_zones_ && !is_fenced);
   has_finisher_ = false;
+  has_slow_range_reader_ = is_own_partial_ && board_.own().is_slow;
   for (auto& [node, candidate] : candidates_) {
     candidate.order = WaveOrder::same;
     const bool reads_ranges = partial_.contains(node) && !has_finished_segment(node);
+    if (reads_ranges && board_.of(node).is_slow) has_slow_range_reader_ = true;
     if (!has_waves || reads_ranges || candidate.dead_end || (is_fenced && is_far(node))) continue;
     candidate.order = waves_.add(node, only_supplies(node, candidate));
     if (candidate.order == WaveOrder::later && !candidate.holder)

@@ -66,7 +66,7 @@ class CandidateSet {
   /// ranges always do. Otherwise the holder sends one copy for each kind of reader.
   [[nodiscard]] bool do_all_lease() const {
     return (is_own_partial_ || partial_.has_slice_readers()) && !board_.has_old_members() &&
-           !node_.is_cluster_large();
+           !node_.is_cluster_large() && !has_slow_range_reader_;
   }
   /// A holder's blocks are relayed only among nodes that divide them by the same rule.
   [[nodiscard]] bool is_in_own_group(const NodeId& node) const {
@@ -229,7 +229,8 @@ class CandidateSet {
   bool is_reach_changed_ = false;
   bool has_news_ = false;
   bool has_finisher_ = false, had_followers_ = false;
-  bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
+  bool has_slow_range_reader_ = false;  ///< all would wait for the chunks that it leases
+  bool had_slow_ = false;               ///< saves look-ups for every hop of every stripe
 };
 
 }  // namespace waggle::transfer

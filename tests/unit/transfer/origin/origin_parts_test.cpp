@@ -143,7 +143,7 @@ TEST_SUITE("transfer/extent_fetcher") {
     rig.add_reader(0);
     rig.add_peer(2, {0, 1});
     rig.store(10);
-    extents.granted(rig.now, ExtentIndex{0}, 1);
+    extents.granted(rig.now, ExtentIndex{0});
     extents.advance(rig.now);
     CHECK(rig.emitted<StartFetch>().at(0).offset == 2 * SwarmRig::chunk_bytes);
     CHECK(rig.emitted<StartFetch>().at(0).length == 8 * SwarmRig::chunk_bytes);
@@ -159,9 +159,9 @@ TEST_SUITE("transfer/extent_fetcher") {
   TEST_CASE("a grant is declined without a reader or beyond the blob's end") {
     SwarmRig rig;
     ExtentFetcher& extents = rig.origin.extents;
-    extents.granted(rig.now, ExtentIndex{0}, 1);
+    extents.granted(rig.now, ExtentIndex{0});
     rig.add_reader(0);
-    extents.granted(rig.now, ExtentIndex{2}, 1);
+    extents.granted(rig.now, ExtentIndex{2});
     extents.advance(rig.now);
     CHECK(rig.state.held.owned().empty());
     CHECK(rig.emitted<StartFetch>().empty());
@@ -205,7 +205,7 @@ TEST_SUITE("transfer/extent_fetcher") {
       ExtentFetcher& extents = rig.origin.extents;
       FetchHandler& handler = rig.control.fetch_handler;
       rig.add_reader(0, is_lazy);
-      extents.granted(rig.now, ExtentIndex{0}, 1);
+      extents.granted(rig.now, ExtentIndex{0});
       extents.advance(rig.now);
       REQUIRE(rig.emitted<StartFetch>().size() == 1);
       const StartFetch first = rig.emitted<StartFetch>()[0];
