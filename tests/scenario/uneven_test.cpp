@@ -114,6 +114,17 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.2);
   }
 
+  TEST_CASE("but nobody waits for a reader of a slice that can hardly send") {
+    UnevenJob job(4, 1, 1);
+    job.plan.origin_rate = UnevenJob::rate / 100;
+    sim::JobNode& slow = job.plan.nodes.back();
+    slow.upload_rate = UnevenJob::rate / 50;
+    slow.pattern = sim::ReadPattern::slice;
+    slow.ranges = {{UnevenJob::size / 2, UnevenJob::size}};
+    job.run();
+    CHECK(job.slowest <= 2);  // the holder must send 1.5 copies
+  }
+
   TEST_CASE("a zone with a holder serves itself") {
     UnevenJob job(9, 3, 3);
     job.run();

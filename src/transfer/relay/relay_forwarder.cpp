@@ -175,7 +175,10 @@ void RelayForwarder::finish_own(TimePoint now, ChunkIndex chunk, RelayedChunk re
 void RelayForwarder::finish_relayed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
                                     bool sent_verified_bytes) {
   mark_complete(relayed, sent_verified_bytes);
-  if (relayed.waits() && relays_.can_store(relayed))
+  // A reader of ranges may request a leased share whose stripes are on their way to it.
+  const bool is_share =
+      candidates_.partial().has_slice_readers() && !relayed.stripes.front().told.empty();
+  if ((relayed.waits() || is_share) && relays_.can_store(relayed))
     retry(now, chunk, relays_.store(now, chunk, std::move(relayed)));
 }
 

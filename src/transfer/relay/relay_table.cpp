@@ -155,7 +155,7 @@ bool RelayTable::has_expired(TimePoint now, const RelayedChunk& stored) const {
 
 bool RelayTable::is_pushed(TimePoint now, ChunkIndex chunk, HopName hop) const {
   const auto found = stored_.find(chunk);
-  return found != stored_.end() && found->second.is_own && !has_expired(now, found->second) &&
+  return found != stored_.end() && !has_expired(now, found->second) &&
          std::ranges::all_of(found->second.stripes, [hop](const RelayStripe& stripe) {
            return stripe.told.contains(hop);
          });

@@ -38,7 +38,7 @@ std::optional<SessionId> SessionTable::newest(const NodeId& peer) const {
   return *it->second.rbegin();
 }
 
-bool SessionTable::take_request(TimePoint now, Session& session) {
+bool SessionTable::take_request(TimePoint now, Session& session, bool continues_chunk) {
   if (session.unsent_blocks >= limits::requests_per_peer_max) return false;
   if (!session.is_served()) {
     std::size_t served = 0, late = 0;
@@ -48,7 +48,8 @@ bool SessionTable::take_request(TimePoint now, Session& session) {
       ++served;
       if (waited >= tuning_.upload_late_after) ++late;
     }
-    if (served >= tuning_.uploads_max && late >= tuning_.late_uploads_min) return false;
+    if (!continues_chunk && served >= tuning_.uploads_max && late >= tuning_.late_uploads_min)
+      return false;
     session.blocks_moved = now;
   }
   ++session.unsent_blocks;

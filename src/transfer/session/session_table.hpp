@@ -95,7 +95,7 @@ class SessionTable {
   /// limits::requests_per_peer_max of them wait for it, nor, when it has nothing to come, while six
   /// others have and two of them wait half a second for more. A few who soon have a whole chunk,
   /// and can give it to the rest, are worth more than many with a part each.
-  [[nodiscard]] bool take_request(TimePoint now, Session& session);
+  [[nodiscard]] bool take_request(TimePoint now, Session& session, bool continues_chunk = false);
   void block_sent(TimePoint now, Session& session);
   /// A request that was taken, for `length` bytes of a chunk.
   static void pulls(Session& session, const SwarmTag& tag, ChunkIndex chunk, std::uint64_t length,

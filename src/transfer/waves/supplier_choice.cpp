@@ -88,11 +88,17 @@ std::optional<SupplierRank> SupplierChoice::choose(TimePoint now) {
 }
 
 void SupplierChoice::update(TimePoint now) {
-  if (candidates_.board().has_waves()) candidates_.refresh_row();
+  const StatusBoard& board = candidates_.board();
+  if (board.has_waves()) candidates_.refresh_row();
   const auto least = choose(now);
   for (const auto& [node, peer] : peers_.all()) {
     const auto rank = least ? rank_of(peer) : std::nullopt;
-    peers_.set_role(node, candidates_.order_of(node), rank && rank->is_worse_than(*least));
+    // A holder is quicker than a slow reader of ranges, although that is in no wave.
+    const bool is_last = candidates_.has_holders() && candidates_.partial().contains(node) &&
+                         !candidates_.is_in_own_group(node) &&
+                         board.order_by_rate(board.of(node)) == WaveOrder::later;
+    peers_.set_role(node, is_last ? WaveOrder::later : candidates_.order_of(node),
+                    rank && rank->is_worse_than(*least));
   }
 }
 

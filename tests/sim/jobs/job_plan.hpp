@@ -45,6 +45,9 @@ struct JobNode {
   std::optional<std::uint64_t> stated_rate{};  ///< transfer.link_rate, which need not be true
   bool is_keyless = false;                     ///< the origin refuses it
   bool is_corrupt = false;                     ///< all that it sends is wrong
+  std::optional<double> upload_rate{};         ///< if it differs from `rate`
+
+  [[nodiscard]] PortRates port_rates() const { return {upload_rate.value_or(rate), rate}; }
 
   [[nodiscard]] std::uint64_t read_bytes() const;
 };

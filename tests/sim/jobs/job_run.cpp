@@ -33,7 +33,7 @@ class JobRun {
 
   JobResult play() {
     for (NodeIndex i = 0; i < world_.size() && !plan_.slows_at_start; ++i)
-      world_.set_rates(i, {plan_.nodes[i].rate, plan_.nodes[i].rate});
+      world_.set_rates(i, plan_.nodes[i].port_rates());
     world_.run_until(job_begin);
     world_.reset_traffic();
     std::vector<std::uint64_t> sent_before(world_.size());
@@ -87,7 +87,7 @@ class JobRun {
 
   void start(NodeIndex index) {
     const JobNode& node = plan_.nodes[index];
-    world_.set_rates(index, {node.rate, node.rate});
+    world_.set_rates(index, node.port_rates());
     if (node.is_corrupt) world_.corrupt(index);
     if (node.is_holder && !plan_.has_files) world_.hold(index, blob_);
     if (node.is_holder && plan_.has_files) {
