@@ -18,6 +18,15 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
   return now + random_delay(prng, period) + Duration(1);
 }
 
+// When two dials cross, a healthy holder has no session for a moment.
+bool is_holder_due_back(TimePoint now, const CandidateSet& candidates, Duration within) {
+  return std::ranges::any_of(candidates.holders(), [&](const NodeId& node) {
+    const PeerCandidate& holder = *candidates.find(node);
+    return holder.failures == 0 && holder.retry_at > now && holder.retry_at <= now + within &&
+           !candidates.is_excluded(now, node);
+  });
+}
+
 bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have().all(); }
 
 }  // namespace
@@ -348,7 +357,8 @@ void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
   const bool is_not_found = control_.fetch_handler.on_end(now, fetch, end);
   const bool has_new_holders = widen_reach(now) && state_.candidates.has_holders();
-  if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer())
+  if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer() &&
+      !is_holder_due_back(now, state_.candidates, node_.tuning().peers.reconnect_after))
     control_.lifecycle.fail(now, SwarmError::not_found);
   if (end.kind == FetchEnd::Kind::failed && control_.failures.is_segment_failing())
     control_.lifecycle.fail(now, SwarmError::unreachable);
