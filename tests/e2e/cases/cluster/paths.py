@@ -347,7 +347,8 @@ def _(context):
     *holders, reader = site.start(["n1-data"], BOTH)
     blobs = [site.blob(4 * MIB, holder) for holder in holders]
     site.registry.stop()
-    before = wait_for(lambda: len(found := connections(reader.host)) == len(holders) and set(found), 30, "one connection for each session")
+    before = wait_for(lambda: len(found := connections(reader.host)) == len(holders) and set(found), 30,
+                      "one connection for each session")
     reader.host.shape(8, 200)
     with concurrent.futures.ThreadPoolExecutor(len(blobs)) as pool:
         pulls = [pool.submit(fetch, reader, blob) for blob in blobs]
