@@ -54,9 +54,11 @@ bool OutputQueue::admit_request(TimePoint now, SessionId session, const RequestM
                                 std::uint64_t chunk_size) {
   if (!reports_sent_blocks_) return true;
   Session& entry = *sessions_.find(session);
-  // After BUSY in mid-chunk, the peer would ask again for the blocks that are under way.
-  const bool continues =
-      entry.pull && entry.pull->tag == request.tag && entry.pull->chunk == request.chunk;
+  // A share on a slow link is requested frame by frame. After BUSY in mid-chunk, its taker would
+  // ask
+  // again for the frames that are under way.
+  const bool continues = request.length <= frame_bytes && entry.pull &&
+                         entry.pull->tag == request.tag && entry.pull->chunk == request.chunk;
   if (!sessions_.take_request(now, entry, continues)) {
     send(session, BusyMessage{request.tag, busy_retry_ms(entry)});
     return false;
