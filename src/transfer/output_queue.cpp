@@ -55,8 +55,7 @@ bool OutputQueue::admit_request(TimePoint now, SessionId session, const RequestM
   if (!reports_sent_blocks_) return true;
   Session& entry = *sessions_.find(session);
   // A share on a slow link is requested frame by frame. After BUSY in mid-chunk, its taker would
-  // ask
-  // again for the frames that are under way.
+  // ask again for the frames that are under way.
   const bool continues = request.length <= frame_bytes && entry.pull &&
                          entry.pull->tag == request.tag && entry.pull->chunk == request.chunk;
   if (!sessions_.take_request(now, entry, continues)) {
