@@ -1,8 +1,10 @@
 """A reader that asks as overlaybd does: whom, for what, when again, and what it takes for an answer.
 
-After registryfs_v2.cpp, cache/store.cpp and main.cpp of containerd/overlaybd 063821f, for a registry without login."""
+After registryfs_v2.cpp, cache/store.cpp, full_file_cache/cache_store.cpp and main.cpp of containerd/overlaybd 063821f,
+for a registry without login."""
 
 import errno
+import random
 import socket
 import time
 
@@ -16,6 +18,50 @@ HEADER_BYTES = 4096  # of a layer's header, and of its trailer
 SKIPPED_BYTES = 4096  # a body that nobody wants is read to its end if it is no longer, for the connection's sake
 GOOD = (200, 206)
 FAILED = -1  # in place of a status: no connection, or no answer in time
+REFILL = 256 * 1024  # the default of cacheConfig.refillSize
+PAGE = 4096
+START_READ_BYTES_MAX = 64 * 1024
+
+
+def start_reads(size, seed, count=135):
+    """Returns the (offset, length) of a container start's reads in a layer of `size` bytes, to be made one at a time.
+
+    The shares are fitted to a measured start: 135 reads and 6 MiB of 256, which take 116 requests with the block cache."""
+    chance, reads = random.Random(f"start {seed}"), []
+    continuing = set(chance.sample(range(1, count), count * 22 // 100))
+    for index in range(count):
+        length = START_READ_BYTES_MAX if chance.random() < 0.42 else chance.randrange(PAGE, START_READ_BYTES_MAX, PAGE)
+        length = min(length, size - TAR_HEADER)
+        if index in continuing and sum(reads[-1]) + length <= size:
+            offset = sum(reads[-1])
+        else:
+            offset = chance.randrange(TAR_HEADER, size - length + 1, PAGE)
+        reads.append((offset, length))
+    return reads
+
+
+class BlockCache:
+    """A node's cache of one layer, in aligned blocks. It outlives a container, and evicts nothing."""
+
+    def __init__(self, block_bytes=REFILL):
+        self.size = None  # of the layer, once it has been opened
+        self._block_bytes, self._blocks = block_bytes, {}  # by offset
+
+    def _starts(self, count, offset):
+        return range(offset - offset % self._block_bytes, offset + count, self._block_bytes)
+
+    def refill_range(self, count, offset):
+        """The one range that a read requests: from its first missing block to its last. Empty for a hit."""
+        missing = [start for start in self._starts(count, offset) if start not in self._blocks]
+        return range(missing[0], min(missing[-1] + self._block_bytes, self.size)) if missing else range(0)
+
+    def store(self, offset, body):
+        for start in self._starts(len(body), offset):
+            self._blocks[start] = bytes(body[start - offset:start - offset + self._block_bytes])
+
+    def read(self, count, offset):
+        return b"".join(self._blocks[start][max(offset - start, 0):offset + count - start]
+                        for start in self._starts(count, offset))
 
 
 class Connection:
@@ -121,15 +167,18 @@ class Http:
 
 class Layer:
     """A layer's blob at `url` of the registry. With `p2p`, the address in p2pConfig, all content is asked of that;
-    without it in pieces of `refill` bytes, which is how overlaybd fills the cache that it has only then."""
+    without it in pieces of `refill` bytes, which is how overlaybd fills the cache that it has only then.
+    `cache` replaces `refill` with a BlockCache that several starts on one node can share."""
 
-    def __init__(self, url, p2p=None, refill=0, patience=DEVICE_SECONDS):
-        self.url, self._p2p, self._refill, self._patience = url, p2p, 0 if p2p else refill, patience
+    def __init__(self, url, p2p=None, refill=0, patience=DEVICE_SECONDS, cache=None):
+        self.url, self._p2p, self._patience = url, p2p, patience
+        self.cache = None if p2p else cache or (BlockCache(refill) if refill else None)
         self.http = Http()
         self._actual, self._until = None, 0.0
-        self._cached, self._cached_at = b"", 0
         self.resolved = self.device_retries = 0
-        self.size = self._length()
+        self.size = (self.cache and self.cache.size) or self._length()
+        if self.cache:
+            self.cache.size = self.size
 
     def _resolve(self, deadline):
         """Where the registry sends readers, or the registry itself; None when it says neither."""
@@ -181,20 +230,13 @@ class Layer:
         raise OSError(errno.ENOENT, f"read at {offset}: {status}")
 
     def _through_cache(self, count, offset):
-        """The piece read last stands for the cache: whoever reads on finds the rest of it there."""
-        pieces = []
-        end = offset + count
-        while offset < end:
-            if not self._cached_at <= offset < self._cached_at + len(self._cached):
-                first = offset - offset % self._refill
-                last = min(end + -end % self._refill, self.size)
-                self._cached, self._cached_at = self.pread(last - first, first), first
-                if len(self._cached) <= offset - first:
-                    raise ConnectionError(f"read at {offset}: cut")
-            piece = self._cached[offset - self._cached_at:end - self._cached_at]
-            pieces.append(piece)
-            offset += len(piece)
-        return pieces[0] if len(pieces) == 1 else b"".join(pieces)
+        """A refill that is cut fails the read, and none of it is kept."""
+        if span := self.cache.refill_range(count, offset):
+            body = self.pread(len(span), span.start)
+            if len(body) != len(span):
+                raise ConnectionError(f"read at {offset}: cut")
+            self.cache.store(span.start, body)
+        return self.cache.read(count, offset)
 
     def read(self, count, offset):
         """As the block device does it: a read that fails or comes short is done again as a whole (a compressed layer
@@ -203,7 +245,7 @@ class Layer:
         pause, end = 0.02, time.monotonic() + self._patience
         while True:
             try:
-                body = self._through_cache(count, offset) if self._refill else self.pread(count, offset)
+                body = self._through_cache(count, offset) if self.cache else self.pread(count, offset)
                 if len(body) == count:
                     return body
                 failure = f"{len(body)} of {count} bytes came"
