@@ -3,12 +3,14 @@
 
 #include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
+#include "base/files/json_document.hpp"
 #include "base/files/toml_document.hpp"
 #include "cli/runtimes/apptainer_logins_driver.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/host_route.hpp"
 #include "cli/runtimes/hosts_plan.hpp"
+#include "cli/runtimes/overlaybd_json.hpp"
 #include "cli/runtimes/registries_files_driver.hpp"
 
 #include <fmt/format.h>
@@ -113,6 +115,17 @@ void check_hosts_files(const HostsTree& tree, const std::string& hosts_dir,
   }
 }
 
+/// True if overlaybd's snapshotter knows one of `mirrors` as a plain HTTP registry.
+bool snapshotter_names_mirror(const fs::path& overlaybd_config,
+                              const std::vector<std::string>& mirrors) {
+  const auto file = overlaybd_config.parent_path() / "../overlaybd-snapshotter/config.json";
+  auto registries = mirror::parse_json_object(read_text(file)).root["mirrorRegistry"];
+  return std::any_of(registries.begin(), registries.end(), [&](nlohmann::json& entry) {
+    return entry.is_object() && entry["insecure"] == true && entry["host"].is_string() &&
+           is_ours("http://" + entry["host"].get<std::string>(), mirrors);
+  });
+}
+
 std::string hex_nonce() {
   std::array<std::byte, 16> bytes{};
   SystemRandomSource().fill(bytes);
@@ -191,6 +204,34 @@ void check_docker(const std::string& config_file, const std::vector<std::string>
                    docker_needs});
   } else {
     check_hosts_files(tree, tree.roots.front(), mirrors, out);
+  }
+}
+
+void check_overlaybd(const std::string& config_file, const std::vector<std::string>& mirrors,
+                     std::vector<Finding>& out) {
+  if (std::error_code error; !fs::exists(config_file, error)) return;
+  const auto report = [&](const char* level, const std::string& what, const std::string& to_do) {
+    out.push_back({level, "overlaybd", config_file + ": " + what, to_do});
+  };
+  auto content = read_text_file(config_file);
+  const auto address = content.problem.empty() ? p2p_address(content.bytes, content.problem) : "";
+  const auto url = mirror::Url::parse(address);
+  const std::string apply = "run `waggle overlaybd apply`, then restart overlaybd's services";
+  if (!content.problem.empty()) {
+    report("warn", content.problem, "check that file's syntax and permissions");
+  } else if (address.empty() && snapshotter_names_mirror(config_file, mirrors)) {
+    report("ok", "p2pConfig is off; overlaybd uses waggle for prefixed image names", "");
+  } else if (address.empty()) {
+    report("warn", "p2pConfig is off, so overlaybd does not use waggle", apply);
+  } else if (!url || !is_ours(address, mirrors)) {
+    report("warn", "p2pConfig names " + address + ", which is not this node's mirror", apply);
+  } else if (url->target != "/blobs") {
+    report("fail", "the path of p2pConfig's address " + address + " is not /blobs", apply);
+  } else if (has_client_certificate(content.bytes)) {
+    report("warn", client_certificate_warning,
+           "if it does, use waggle as overlaybd's registry; see docs/guide/overlaybd.md");
+  } else {
+    report("ok", "overlaybd is configured to use waggle", "");
   }
 }
 

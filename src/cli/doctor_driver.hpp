@@ -37,6 +37,11 @@ void check_containerd(const DoctorOptions& options, const std::vector<std::strin
 void check_docker(const std::string& config_file, const std::vector<std::string>& mirrors,
                   std::vector<Finding>& out);
 
+/// Whether overlaybd reads through one of `mirrors`; no finding if `config_file` does not exist.
+/// @param config_file  overlaybd.json
+void check_overlaybd(const std::string& config_file, const std::vector<std::string>& mirrors,
+                     std::vector<Finding>& out);
+
 /// Whether the drop-in of `waggle registries apply` is up to date, and whether Apptainer depends on
 /// waggled through it; no finding if there is none.
 /// @param config_file  registries.conf

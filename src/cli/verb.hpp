@@ -31,6 +31,7 @@ struct DoctorOptions {
   std::string containerd_release;  ///< empty: detected
   std::string registries_config = "/etc/containers/registries.conf";
   std::string docker_config = "/etc/docker/daemon.json";
+  std::string overlaybd_config = "/etc/overlaybd/overlaybd.json";
 };
 
 /// Where `waggle containerd` or `waggle docker` works, and what it writes.

@@ -306,6 +306,7 @@ void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, in
   add_path(*verb, "--registries-config", doctor.registries_config,
            "registries.conf of podman and CRI-O");
   add_path(*verb, "--dockerd-config", doctor.docker_config, "Docker's daemon.json");
+  add_path(*verb, "--overlaybd-config", doctor.overlaybd_config, "overlaybd's configuration file");
   verb->callback([&] { code = run_doctor(options, doctor); });
 }
 

@@ -3,6 +3,7 @@
 #include "cli/runtimes/overlaybd_json.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
+#include "http/url.hpp"
 
 #include <fmt/format.h>
 
@@ -16,6 +17,16 @@ namespace fs = std::filesystem;
 constexpr const char* restart_hint =
     "restart overlaybd-snapshotter and overlaybd-tcmu to apply the change (running containers' "
     "reads wait meanwhile)";
+constexpr const char* outage_warning =
+    "warning: p2pConfig turns overlaybd's own cache off, and cached layers still need the "
+    "registry\n  If a container starts while waggled is down, all containers bypass waggle until a "
+    "later start\n  See \"Outages and restarts\" in docs/guide/overlaybd.md";
+
+/// Adds /blobs to an address that has no path.
+std::string blobs_address(const std::string& address) {
+  const auto url = mirror::Url::parse(address);
+  return url && url->target == "/" ? address + "/blobs" : address;
+}
 
 fs::path original_of(const std::string& file) { return file + ".before-waggle"; }
 
@@ -54,12 +65,19 @@ std::optional<std::string> read_config(const std::string& file) {
 
 int run_overlaybd_apply(const Options& options, const OverlaybdOptions& overlaybd) {
   const std::string& file = overlaybd.file;
+  const std::string address = blobs_address(overlaybd.address);
+  if (!address.ends_with("/blobs")) {
+    print_error("--address must end in /blobs, as in " + OverlaybdOptions().address);
+    return exit_usage;
+  }
   const auto config = read_config(file);
   if (!config) return exit_failed;
   const std::string& before = *config;
-  const auto edit = set_p2p_address(before, overlaybd.address);
+  const auto edit = set_p2p_address(before, address);
   if (!edit.problem.empty()) return fail(file, edit.problem);
-  if (edit.text == before) return report_edit(options, file, "unchanged", overlaybd.address);
+  if (has_client_certificate(before))
+    print_error(fmt::format("warning: {}: {}", file, client_certificate_warning));
+  if (edit.text == before) return report_edit(options, file, "unchanged", address);
   std::error_code error;
   if (!fs::exists(original_of(file), error)) {
     const auto mode =
@@ -70,7 +88,8 @@ int run_overlaybd_apply(const Options& options, const OverlaybdOptions& overlayb
   if (const auto written = replace_text(file, edit.text); !written)
     return fail(file, written.error().message());
   if (!options.json) fmt::print(stderr, "{}\n", restart_hint);
-  return report_edit(options, file, "applied", overlaybd.address);
+  print_error(outage_warning);
+  return report_edit(options, file, "applied", address);
 }
 
 int run_overlaybd_show(const Options& options, const OverlaybdOptions& overlaybd) {
@@ -79,7 +98,8 @@ int run_overlaybd_show(const Options& options, const OverlaybdOptions& overlaybd
   std::string problem;
   const std::string address = p2p_address(*config, problem);
   const char* state = "off";
-  if (!address.empty()) state = address == overlaybd.address ? "waggle" : "another helper";
+  if (!address.empty())
+    state = address == blobs_address(overlaybd.address) ? "waggle" : "another helper";
   return report_edit(options, overlaybd.file, state, address);
 }
 

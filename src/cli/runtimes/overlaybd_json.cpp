@@ -171,4 +171,11 @@ std::string p2p_address(std::string_view json, std::string& problem) {
   return is_on ? config["address"].get<std::string>() : "";
 }
 
+bool has_client_certificate(std::string_view json) {
+  auto config = mirror::parse_json_object(json).root["certConfig"];
+  if (!config.is_object()) return false;
+  const auto& file = config["certFile"];
+  return file.is_string() && !file.get<std::string>().empty();
+}
+
 }  // namespace waggle::cli

@@ -25,4 +25,11 @@ struct JsonEdit {
 /// The address that is enabled; empty when none is. @param problem  what is wrong with the text
 [[nodiscard]] std::string p2p_address(std::string_view json, std::string& problem);
 
+/// True if `certConfig` names a certificate file.
+[[nodiscard]] bool has_client_certificate(std::string_view json);
+
+inline constexpr const char* client_certificate_warning =
+    "certConfig is set, but waggled presents no client certificate for /blobs, so images fail to "
+    "open if the server of their layers requires one";
+
 }  // namespace waggle::cli

@@ -70,6 +70,14 @@ TEST_SUITE("cli/overlaybd_json") {
     }
   }
 
+  TEST_CASE("certConfig counts only if it names a certificate file") {
+    CHECK(has_client_certificate(R"({"certConfig": {"certFile": "a", "keyFile": "b"}})"));
+    for (const char* json :
+         {"{", "{}", R"({"certConfig": []})", R"({"certConfig": {}})",
+          R"({"certConfig": {"certFile": ""}})", R"({"certConfig": {"certFile": 1}})"})
+      CHECK(!has_client_certificate(json));
+  }
+
   TEST_CASE("of two p2pConfig members the first counts, as in RapidJSON") {
     std::string problem;
     CHECK(p2p_address(R"({"p2pConfig": 1, "p2pConfig": {"enable": true, "address": "a"}})",
