@@ -9,7 +9,7 @@ from harness.access import content
 from harness.access.content import PROTOCOLS
 from harness.access.grants import BUCKETS, OPERATIONS, READ, WRITE, GrantSite, Target
 from harness.access.origins import ANONYMOUS, COLLEAGUE, FORGER, LATECOMER, OWNER, STRANGER
-from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES
+from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES, PLAIN_URL
 from harness.access.tenants import WARM, Cell, Tenants, in_parallel, state_of
 from harness.cases import case, expect, long_case
 from harness.clients import http_get
@@ -22,6 +22,8 @@ WAYS_IN = (
     (content.image, "team", OWNER),
     (content.image, "fleet", ANONYMOUS),
     (content.image, "fleet", WARM),
+    (content.redirected_image, "team", OWNER),
+    (content.redirected_image, "fleet", WARM),
     (content.model, "team", OWNER),
     (content.model, "fleet", ANONYMOUS),
     (content.model, "fleet", WARM),
@@ -38,7 +40,7 @@ ENTITLED, OUTSIDERS = (OWNER, COLLEAGUE), (ANONYMOUS, STRANGER, FORGER)
 EVERYONE = (*ENTITLED, LATECOMER, *OUTSIDERS)
 OWN, FOREIGN = ({route.group for route in routes} for routes in (OWN_ROUTES, FOREIGN_ROUTES))
 MODEL, S3 = {"own model", "own model, proxied"}, {"own object", "own bucket"}
-NEEDS_ORIGIN = {"own listing", "own plain URL", "own model, proxied", "own bucket"}
+NEEDS_ORIGIN = {"own listing", "own model, proxied", "own bucket"}
 BY_DIGEST = {"other place", "false claim"}
 
 # The first row that matches decides. The conditions are explained in conditions_of().
@@ -48,7 +50,7 @@ RULES = (
     (S3,                              (*ENTITLED, LATECOMER), {"version lost"},                   UNSPECIFIED),
     (S3,                              (*ENTITLED, LATECOMER), set(),                              SERVED),
     ({"own digest", "own tag"},       ENTITLED,               {"protected", "approvals lost"},    REFUSED),
-    ({"own tag"},                     ENTITLED,               {"approvals lost"},                 UNSPECIFIED),
+    ({"own tag", "own plain URL"},    ENTITLED,               {"approvals lost"},                 UNSPECIFIED),
     (OWN,                             ENTITLED,               set(),                              SERVED),
     (OWN | FOREIGN,                   EVERYONE,               {"protected"},                      REFUSED),
     # The remaining rows are about content of a protocol that is set to `open`.
@@ -131,10 +133,19 @@ class Matrix:
         self.cell_count += len(cells)
         self._stage_count += 1
 
+    def check_urls_find_layers(self, node):
+        """Without this, the cells of a redirected layer's URL could be about a second copy."""
+        for blob in (blob for blob in self.blobs if blob.kind == "redirected layer"):
+            before = self.tenants.origins.sent_bytes(blob)
+            self.tenants.expect_served([node], [blob], COLLEAGUE, PLAIN_URL)
+            if self.tenants.origins.sent_bytes(blob) - before >= blob.size:
+                self.faults.append(f"the layer {self.blobs[blob]} was fetched again for its URL")
+
 
 def run_stages(matrix):
     tenants = matrix.tenants
     first, peer = tenants.nodes
+    matrix.check_urls_find_layers(first)
     matrix.check("same node", [first], "origin up")
     copies = [blob.kind for blob in matrix.blobs if blob.kind != "local object" and state_of(peer, blob).get("complete")]
     expect(not copies, f"the peer already has {copies}")

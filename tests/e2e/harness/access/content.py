@@ -14,6 +14,7 @@ from .origins import MANIFEST_TYPE, OWNER, readers_of, secret_of
 SIZE = 77_773  # above the 64 KiB that wait for the proof, and above any port number in an error message
 PROTOCOLS = ("mirror", "huggingface", "objects")  # the sections that have an `access` key
 PROTOCOL_OF = {"layer": "mirror", "manifest": "mirror", "URL with a digest": "mirror", "plain URL": "mirror",
+               "redirected layer": "mirror",
                "LFS file": "huggingface", "git file": "huggingface", "backed object": "objects", "local object": "objects"}
 
 
@@ -79,6 +80,14 @@ def image(origins, tenant="team", size=SIZE):
                          lambda filler: json.dumps({**document, "annotations": {"filler": filler}}))
     origins.registry.add_manifest(blob.place, manifest.content, MANIFEST_TYPE, manifest.name)
     manifest.subject = f"{HOST}/{manifest.place}:{manifest.name}"
+    return [manifest, blob]
+
+
+def redirected_image(origins, tenant="team", size=SIZE):
+    """[manifest, layer]. The registry redirects the layer to a URL without a digest at the store, as Amazon ECR does."""
+    manifest, blob = image(origins, tenant, size)
+    blob.kind = "redirected layer"
+    origins.files[blob.path] = blob
     return [manifest, blob]
 
 

@@ -7,7 +7,7 @@ import threading
 
 from .. import mock_hub
 from ..clients import HOST
-from ..mock_registry import MockRegistry, Response, basic, error, ranged
+from ..mock_registry import MockRegistry, Response, basic, error, ranged, redirect
 from ..objects import BACKED, write_private
 
 ANONYMOUS = "anonymous"
@@ -65,6 +65,8 @@ class Impostor:
         blob = self._blobs.get(re.split("[/:]", request.path)[-1])
         if not blob:
             return _json({})
+        if request.path.startswith("/v2/redirecting/"):
+            return redirect(f"{self.server.endpoint}/{blob.path}")
         if blob.sha256 in self._holds and request.method == "GET" and request.headers.get("range") != "bytes=0-0":
             self.held.add(blob.sha256)
             self._holds[blob.sha256].wait()
@@ -142,6 +144,9 @@ class Origins:
             index_type = "application/vnd.oci.image.index.v1+json"
             return _json({"schemaVersion": 2, "mediaType": index_type, "manifests": [],
                           "annotations": dict.fromkeys(markers, "")}, index_type)
+        blob = self.blobs.get(request.path.rpartition(":")[2])
+        if blob and (blob.kind, blob.place, request.method) == ("redirected layer", repo, "GET"):
+            return redirect(f"{self.store.endpoint}/{blob.path}?X-Amz-Signature={token}")
         return self.impostor.serve(request) if repo == FALSE_CLAIMS else proceed(request)
 
     def _serve_store(self, request):

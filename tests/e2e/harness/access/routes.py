@@ -43,7 +43,9 @@ class Route:
         return (GET, HEAD) if "/manifests/" in self.url else FORMS
 
 
-_LAYER, _MANIFEST = ("layer",), ("manifest",)
+_LAYER, _MANIFEST = ("layer", "redirected layer"), ("manifest",)
+_PLAIN = ("plain URL", "redirected layer")
+PLAIN_URL = Route("own plain URL", "{mirror}/blobs/{store}/{b.path}{signature}", _PLAIN)
 _FILES, _OBJECTS = ("LFS file", "git file"), ("backed object", "local object")
 
 # Routes that name the place which the blob came from. The first for each kind is the usual one.
@@ -56,7 +58,7 @@ OWN_ROUTES = (
     Route("own tag", "{mirror}/v2/{b.place}/manifests/{b.name}?ns={host}", _MANIFEST),
     Route("own listing", "{mirror}/v2/{b.place}/tags/list?ns={host}", _MANIFEST, shows="marker"),
     Route("own listing", "{mirror}/v2/{b.place}/referrers/{b.digest}?ns={host}", _MANIFEST, shows="marker"),
-    Route("own plain URL", "{mirror}/blobs/{store}/{b.path}{signature}", ("plain URL",)),
+    PLAIN_URL,
     Route("own model", "{huggingface}/{b.place}/resolve/{b.commit}/{b.name}", _FILES),
     Route("own model", "{huggingface}/{b.place}/resolve/main/{b.name}", _FILES),
     Route("own model", "{huggingface}/api/models/{b.place}/tree/{b.commit}?recursive=true", ("LFS file",), shows="sha256"),
@@ -84,14 +86,16 @@ FOREIGN_ROUTES = (
     IMPOSTOR_REGISTRY, IMPOSTOR_URL, CLAIMING_REPOSITORY, CLAIMING_URL,
     Route("false claim", "{mirror}/v2/{b.place}/blobs/{b.digest}?ns=guesser.test"),
     Route("false claim", "{mirror}/blobs/{guesser}/v2/{b.place}/blobs/{b.digest}"),
+    # The place redirects the digest to the URL of the first lookalike below.
+    Route("false claim", "{mirror}/v2/redirecting/blobs/{b.digest}?ns=impostor.test", _PLAIN, knows_size=True),
     # The place claims that a manifest, a tag or a file has the blob's hash.
     Route("false manifest", "{mirror}/v2/{b.place}/manifests/{b.digest}?ns=guesser.test"),
     Route("false manifest", "{mirror}/v2/{b.place}/manifests/{b.name}?ns=impostor.test", knows_size=True),
     CLAIMING_MODEL,
     Route("false name", "{huggingface}/{claims}/resolve/main/git/{b.sha256}", ("git file",), knows_size=True),
     # The path, ETag and size of the blob on another server or in another directory; its digest as a key.
-    Route("lookalike", "{mirror}/blobs/{impostor}/{b.path}", ("plain URL",), knows_size=True),
-    Route("lookalike", "{mirror}/blobs/{store}/{claims}/{b.name}{signature}", ("plain URL", "backed object"), knows_size=True),
+    Route("lookalike", "{mirror}/blobs/{impostor}/{b.path}", _PLAIN, knows_size=True),
+    Route("lookalike", "{mirror}/blobs/{store}/{claims}/{b.name}{signature}", (*_PLAIN, "backed object"), knows_size=True),
     Route("lookalike", "{mirror}/blobs/{store}/fleet/{b.name}{signature}", ("backed object",)),
     Route("lookalike", "{objects}/local/{b.digest}", shows="marker"),
     Route("ops port", "{ops}/api/v1/blobs/{b.digest}", shows="holders"),
