@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""One container's reads: `client.py JOB`, where JOB is JSON. It waits for a line on stdin, opens the layer, reads, and
-prints one line of JSON. Every byte is checked.
+"""One container's reads: `client.py JOB`, where JOB is JSON. It prints "ready", waits for a line on stdin, opens the
+layer, reads, and prints one line of JSON. Every byte is checked.
 
 JOB: "url" at the registry, "p2p" or "refill" as harness/overlaybd.py takes them, "file" with the same content; and
 either "scan", the bytes of each read, or "random", the sizes of reads that take turns, "count" of each, and "seed"."""
@@ -14,9 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "e2e"))
 
-from harness.overlaybd import TAR_HEADER, Layer  # noqa: E402
-
-PAGE = 4096
+from harness.overlaybd import PAGE, TAR_HEADER, Layer  # noqa: E402
 
 
 def timed(read, *place):
@@ -49,6 +47,7 @@ def read_at_random(layer, sizes, count, seed, path):
 
 def main():
     job = json.loads(sys.argv[1])
+    print("ready", flush=True)
     sys.stdin.readline()
     began = time.monotonic()
     layer = Layer(job["url"], job.get("p2p"), job.get("refill", 0))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Containers that read their image while they run: overlaybd's reads through waggle beside the same reads without.
 
-`./dev bench overlaybd`, as root. Three nodes on a switch, each with a client that asks as overlaybd does
+`./dev bench overlaybd scan`, as root. Three nodes on a switch, each with a client that asks as overlaybd does
 (tests/e2e/harness/overlaybd.py); the registry lies behind a round trip of 20 ms and gives 4 MB/s to each connection.
 
 scan    one thread per node reads a whole file, all nodes at once, as peerd's `scanner`:
@@ -22,15 +22,15 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path[:0] = [os.path.join(ROOT, "tests", "e2e"), os.path.join(ROOT, "bench", "peers", "swarm")]
 
+from harness.overlaybd import REFILL  # noqa: E402
 from harness.process import Scratch, wait_for  # noqa: E402
 
 from lab import Blob  # noqa: E402
 from meters import machine_ticks  # noqa: E402
-from place import Place, read_together, through_waggle  # noqa: E402
+from place import URL_STYLES, Place, complete_bytes, read_together, through_waggle  # noqa: E402
 from race import quantile, warm_memory  # noqa: E402
 from swarm import attempt, rounded, stamp  # noqa: E402
 
-REFILL = 256 * 1024
 RANDOM_SIZES = [4096, 64 * 1024, 256 * 1024]
 RANDOM_FILE_MB = 200
 SPEED_GOAL = 2.5  # cold over direct, at 200 MB
@@ -75,7 +75,7 @@ def scans(options, file_mb, block_kib):
 
 
 def wait_complete(node, blob):
-    wait_for(lambda: (node.api(f"blobs/{blob.digest}") or {}).get("complete"), 300, f"{node.name} has all", every=0.2)
+    wait_for(lambda: complete_bytes(node) >= blob.size, 300, f"{node.name} has all", every=0.2)
 
 
 def random_reads(options, seed):
@@ -111,7 +111,7 @@ def medians(runs):
 
 def params(options, **more):
     return {**more, "nodes": options.nodes, "node_mbit": options.node_mbit, "round_trip_ms": options.round_trip_ms,
-            "connection_mb_s": options.connection_mb_s}
+            "connection_mb_s": options.connection_mb_s, "url": options.url}
 
 
 def scan_rows(options, file_mb, block_kib, runs):
@@ -173,6 +173,7 @@ def parsed():
     parser.add_argument("--blocks", type=numbers, default=[128, 1024], help="KiB of each read")
     parser.add_argument("--sources", type=lambda text: text.split(","), default=["direct", "cold", "peer"])
     parser.add_argument("--random-reads", type=int, default=40, help="of each size; 0: none")
+    parser.add_argument("--url", choices=URL_STYLES, default="digest", help="ecr: the storage URL has no digest")
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--node-mbit", type=float, default=200)

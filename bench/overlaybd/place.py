@@ -1,4 +1,4 @@
-"""The lab of the lazy readers: three nodes, and a registry with its storage behind a long, narrow way."""
+"""The lab of the lazy readers: nodes, and a registry that redirects to its storage."""
 
 import contextlib
 import json
@@ -10,6 +10,7 @@ import sys
 import time
 
 from harness.lan import MIRROR
+from harness.overlaybd import ecr_target
 from harness.process import wait_for
 
 from lab import ORIGIN_PORT, Lab, OriginServer, listens
@@ -18,29 +19,29 @@ from systems.waggle import start_together, waggled
 HERE = os.path.dirname(os.path.abspath(__file__))
 ORIGIN = "10.9.1.1"
 QUEUE_MS = 25
-
-# The registry sends whoever asks for a blob to its storage, with a signature of that moment.
-_REGISTRY = r"""
-    location ~ "^/v2/.+/blobs/sha256:((..).+)$" {
-      return 302 http://$http_host/docker/registry/v2/blobs/sha256/$2/$1/data?se=2030-01-01&sig=$connection-$msec;
-    }
-    location ~ "^/docker/registry/v2/blobs/sha256/../(.+)/data$" { alias {root}/v2/team/app/blobs/sha256:$1; }
-"""
+URL_STYLES = ("digest", "ecr")
 
 
-class Place:
-    """`blobs` at the registry; a waggled on each node once start_waggle() was called."""
+def registry_locations(scratch, blobs, url_style, prefix=""):
+    """nginx locations, below `prefix`, that redirect each blob to its storage with a new signature."""
+    root, locations = os.path.join(scratch.dir("nginx"), "root"), []
+    for number, blob in enumerate(blobs):
+        name = blob.digest.removeprefix("sha256:")
+        os.utime(blob.path, (0, 1_700_000_000 + number))  # nginx derives the ETag from the time and the size
+        if url_style == "digest":
+            path, query = f"/docker/registry/v2/blobs/sha256/{name[:2]}/{name}/data", "se=2030-01-01&sig=$request_id"
+        else:
+            path, query = ecr_target(name, "$request_id$request_id").split("?")
+        locations += [f'location = {prefix}{blob.url_path} {{ return 307 "http://$http_host{path}?{query}"; }}',
+                      f"location = {prefix}{path} {{ alias {root}{blob.url_path}; }}"]
+    return "\n".join(locations)
 
-    def __init__(self, scratch, blobs, options):
-        self.lab = Lab(scratch, options.nodes, options.node_mbit, options.node_mbit, QUEUE_MS)
-        locations = _REGISTRY.replace("{root}", os.path.join(scratch.dir("nginx"), "root"))
-        OriginServer(self.lab, blobs, "127.0.0.1", locations)
-        self._log = os.path.join(scratch.dir("link"), "log")
-        self.lab.origin.start("link", [
-            sys.executable, os.path.join(HERE, "link.py"), f"{ORIGIN}:{ORIGIN_PORT}", f"127.0.0.1:{ORIGIN_PORT}",
-            options.round_trip_ms, options.connection_mb_s * 1e6, self._log])
-        wait_for(lambda: listens(self.lab.origin, ORIGIN), 10, "the way to the origin is open")
-        self.nodes = []
+
+class Nodes:
+    """The hosts of `lab`; a waggled on each once start_waggle() was called."""
+
+    def __init__(self, lab):
+        self.lab, self.nodes = lab, []
 
     def start_waggle(self, config):
         self.nodes = [waggled(self.lab, host, ORIGIN, config) for host in self.lab.hosts]
@@ -58,6 +59,19 @@ class Place:
         """Ready to read `blob` on that node."""
         job = {"url": f"http://{ORIGIN}:{ORIGIN_PORT}{blob.url_path}", "file": blob.path, **job}
         return Client(self.lab.hosts[number], job)
+
+
+class Place(Nodes):
+    """`blobs` at a registry behind a link that delays and limits each connection."""
+
+    def __init__(self, scratch, blobs, options):
+        super().__init__(Lab(scratch, options.nodes, options.node_mbit, options.node_mbit, QUEUE_MS))
+        OriginServer(self.lab, blobs, "127.0.0.1", registry_locations(scratch, blobs, options.url))
+        self._log = os.path.join(scratch.dir("link"), "log")
+        self.lab.origin.start("link", [
+            sys.executable, os.path.join(HERE, "link.py"), f"{ORIGIN}:{ORIGIN_PORT}", f"127.0.0.1:{ORIGIN_PORT}",
+            options.round_trip_ms, options.connection_mb_s * 1e6, self._log])
+        wait_for(lambda: listens(self.lab.origin, ORIGIN), 10, "the way to the origin is open")
 
     def traffic(self, began, ended):
         """What the origin's answers took of the way, from the link's log."""
@@ -78,13 +92,15 @@ class Place:
 
 
 class Client:
-    """client.py in a node's namespace, waiting to be started."""
+    """A client program in a node's namespace, waiting to be started."""
 
-    def __init__(self, host, job):
+    def __init__(self, host, job, script="client.py"):
         with host.inside():
-            self._process = subprocess.Popen([sys.executable, os.path.join(HERE, "client.py"), json.dumps(job)],
+            self._process = subprocess.Popen([sys.executable, os.path.join(HERE, script), json.dumps(job)],
                                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         host.scratch.defer(self._stop)
+        if self._process.stdout.readline() != "ready\n":
+            raise AssertionError(f"{script} did not start")
 
     def _stop(self):
         self._process.kill()
@@ -109,6 +125,11 @@ def read_together(place, numbers, blob, job):
         client.start()
     figures = [client.figures() for client in clients]
     return figures, place.traffic(began, time.time())
+
+
+def complete_bytes(node):
+    """The size of the node's complete blobs. A file without a digest is stored as several."""
+    return sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"])
 
 
 def through_waggle():

@@ -7,6 +7,7 @@ import errno
 import random
 import socket
 import time
+import uuid
 
 ACTUAL_URL_SECONDS = 300
 READ_SECONDS = 30  # for a read with all its tries
@@ -23,12 +24,20 @@ PAGE = 4096
 START_READ_BYTES_MAX = 64 * 1024
 
 
+def ecr_target(name, signature):
+    """The path and query of a presigned S3 URL, as ECR redirects to. The path depends on `name`, but does not show it."""
+    now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    return (f"/store/{uuid.uuid5(uuid.NAMESPACE_URL, name)}?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Date={now}"
+            f"&X-Amz-SignedHeaders=host&X-Amz-Expires=3600&X-Amz-Credential=TEST%2F{now[:8]}%2Fus-east-1%2Fs3%2Faws4_request"
+            f"&X-Amz-Signature={signature}")
+
+
 def start_reads(size, seed, count=135):
     """Returns the (offset, length) of a container start's reads in a layer of `size` bytes, to be made one at a time.
 
     The shares are fitted to a measured start: 135 reads and 6 MiB of 256, which take 116 requests with the block cache."""
     chance, reads = random.Random(f"start {seed}"), []
-    continuing = set(chance.sample(range(1, count), count * 22 // 100))
+    continuing = set(chance.sample(range(1, count), count * 17 // 100))
     for index in range(count):
         length = START_READ_BYTES_MAX if chance.random() < 0.42 else chance.randrange(PAGE, START_READ_BYTES_MAX, PAGE)
         length = min(length, size - TAR_HEADER)
