@@ -9,7 +9,8 @@ import threading
 import time
 import urllib.parse
 
-from .generator import KIB
+from ..overlaybd import BlockCache
+from .generator import KIB, Read
 from .origin import NAME
 
 REDIRECTS_MAX = 8
@@ -273,10 +274,24 @@ class PlainUrlClient(Client):
 
 
 class DigestUrlClient(PlainUrlClient):
-    """Follows the registry's redirect itself, and keeps the signed URL until a request fails."""
+    """Follows the registry's redirect itself, and keeps the signed URL until a request fails or another container starts.
+
+    A direct container start reads through overlaybd's block cache."""
 
     policy = OVERLAYBD
-    _signed_url = None
+    _signed_url = _cache = None
+
+    def _read(self, read):
+        if read.begins_start:
+            self._signed_url = None
+        if not self._cache:
+            super()._read(read)
+            if read.begins_start and not self._node:
+                self._cache = BlockCache()
+                self._cache.size = self._file.size
+        elif span := self._cache.refill_range(len(read.span), read.span.start):
+            super()._read(Read(span))
+            self._cache.store(span.start, self._file.read(span.start, len(span)))
 
     def _get(self, url, headers):
         if self._origin.traits.redirect:
@@ -331,4 +346,4 @@ class ObjectClient(Client):
 
 
 CLIENTS = {"registry": RegistryClient, "digest-url": DigestUrlClient, "plain-url": PlainUrlClient, "hub": HubClient,
-           "object": ObjectClient}
+           "object": ObjectClient, "ecr-url": DigestUrlClient}

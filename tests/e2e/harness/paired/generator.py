@@ -3,12 +3,18 @@
 import dataclasses
 import random
 
+from ..overlaybd import REFILL, start_reads
+
 KIB, MIB = 1 << 10, 1 << 20
 PROTOCOLS = ("registry", "digest-url", "plain-url", "hub", "object")
 PATTERNS = ("whole", "parallel", "scattered", "tail-first", "abandoning", "pausing")
 STATUSES = (400, 401, 403, 404, 408, 410, 429, 500, 502, 503, 504)
 HEADERS = ("ETag", "Accept-Ranges", "Content-Length", "Content-Type", "Last-Modified", "Docker-Content-Digest")
 WAIT_SECONDS_MAX = 2  # bounds the size by the rate, and the number of reads by the first-byte delay
+START_SEEDS = range(1001, 2001)  # these draw a container start, and no others do
+START_PROTOCOLS = ("digest-url", "ecr-url")
+START_READS_MAX = 135
+START_SECONDS_MAX = 5  # bounds the number of reads by the time that they take directly
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,6 +41,7 @@ class Read:
     is_suffix: bool = False  # asks for "bytes=-N"
     abandon_at: int = 0  # closes the connection at this offset
     pause: tuple = ()  # (offset, seconds)
+    begins_start: bool = False  # the first read of a container start
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,14 +84,21 @@ def draw(seed, restarts):
     """With `restarts`, a quarter of the seeds have that cluster state; the rest of a scenario does not depend on it."""
     dice = _Dice(seed)
     protocol, pattern = dice.pick("protocol", PROTOCOLS), dice.pick("pattern", PATTERNS)
+    if seed in START_SEEDS:
+        protocol, pattern = dice.pick("protocol", START_PROTOCOLS), dice.pick("pattern", ("start", "two-starts"))
     connection_rate = dice.pick("connection rate", (1_000_000, 4_000_000, 16_000_000), 0.4)
     total_rate = dice.pick("total rate", (2_000_000, 8_000_000, 24_000_000), 0.4, 64_000_000)
     size = dice.pick("size", (200 * KIB, 3 * MIB, 12 * MIB, 20 * MIB, 32 * MIB, 32 * MIB))
-    if pattern not in ("scattered", "tail-first"):
+    if seed in START_SEEDS:
+        size = dice.pick("size", (12 * MIB, 32 * MIB, 64 * MIB))
+    elif pattern not in ("scattered", "tail-first"):
         size = min(size, WAIT_SECONDS_MAX * min(connection_rate or total_rate, total_rate))
     size -= dice.pick("odd size", range(size // 8), 0.8)
     traits = _traits(dice, protocol, size, connection_rate, total_rate)
-    reads, workers = _reads(dice.stream("reads"), pattern, size, max(2, int(WAIT_SECONDS_MAX / traits.first_byte)))
+    if seed in START_SEEDS:
+        reads, workers = _start(seed, size, traits) * (2 if pattern == "two-starts" else 1), 1
+    else:
+        reads, workers = _reads(dice.stream("reads"), pattern, size, max(2, int(WAIT_SECONDS_MAX / traits.first_byte)))
     state = dice.pick("state", ("cold", "cold", "slow-holder", "full-cache"))
     if restarts:
         state = dice.pick("restart", ("restarting",), 0.25, state)
@@ -107,10 +121,17 @@ def _traits(dice, protocol, size, connection_rate, total_rate):
         no_ranges=dice.pick("no ranges", (True,), 0.1, False),
         pause=dice.combine("pause", 0.15, range(1, size), (0.5, 1.5, 3.2), ("once", "always")),
         cut=dice.pick("cut", range(1, size), 0.08),
-        # The Hub redirects every large file, and S3 clients follow no Location.
-        redirect={"hub": redirect or "plain", "object": ""}.get(protocol, redirect),
+        # The Hub redirects every large file and ECR every layer; S3 clients follow no Location.
+        redirect={"hub": redirect or "plain", "ecr-url": redirect or "plain", "object": ""}.get(protocol, redirect),
         missing=tuple(name for name in HEADERS if dice.pick(name, (True,), 0.1)),
         dns=dice.pick("dns", (0.3, 1, 3.3), 0.1))
+
+
+def _start(seed, size, traits):
+    """The request for the layer's size, and then a container's reads."""
+    refill_seconds = traits.first_byte + REFILL / min(traits.connection_rate or traits.total_rate, traits.total_rate)
+    places = start_reads(size, seed, min(START_READS_MAX, int(START_SECONDS_MAX / refill_seconds)))
+    return [Read(range(1), begins_start=True), *(Read(range(offset, offset + length)) for offset, length in places)]
 
 
 def _reads(stream, pattern, size, sequence_max):

@@ -13,6 +13,7 @@ import time
 from .. import mock_hub
 from ..limiter import TokenBucket
 from ..namespace import LyingDns
+from ..overlaybd import ecr_target
 from .generator import KIB, Traits
 
 NAME, BUCKET = "origin.test", "data"
@@ -194,6 +195,8 @@ class Origin:
         folder, query = ("a%2Fb%2bc%3D//%7Ed+e;v=1", "x=a%2Fb+c%20%3d&&flag&") if kind == "odd" else ("files", "")
         with self._lock:
             target = f"/store/{folder}/{name if kind == 'odd' else name.replace('%3A', '/')}?{query}sig={len(self._links)}"
+            if self._protocol == "ecr-url":
+                target = ecr_target(name, f"{len(self._links):064x}").replace("?", f"?{query}")
             self._links[target] = time.monotonic() + (LINK_SECONDS if kind == "expiring" else math.inf)
         return target if kind == "relative" else self._cdn + target
 
