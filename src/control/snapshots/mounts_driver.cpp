@@ -321,7 +321,12 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   };
   const asio::any_io_executor executor =
       threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
-  const VolumeTree::Outcome outcome = co_await result_on(executor, job);
+  VolumeTree::Outcome outcome = co_await result_on(executor, job);
+  // Another job has dropped a damaged blob meanwhile. The tree may have that file or its
+  // replacement.
+  const bool has_lost = is_new && all().contains(id) && !all().at(id).lost.empty();
+  if (has_lost && outcome.problem.empty())
+    outcome.problem = "a cached file was damaged; run the command again";
   if (all().contains(id) && outcome.problem.empty()) {
     table_.set_ready(core_.now(), id);
     co_return Created{id};
@@ -339,7 +344,7 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   if (is_new) co_await release(id);
   for (const auto& [digest, blob] : damaged) local.report_corrupt(digest, *blob);
   co_return Created{"", outcome.problem.empty() ? "the mount was ended meanwhile" : outcome.problem,
-                    !outcome.damaged.empty()};
+                    has_lost || !outcome.damaged.empty()};
 }
 
 asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place, bool replaces) {
