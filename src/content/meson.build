@@ -18,6 +18,7 @@ content_driver_sources = files(
   'segments/object_records_driver.cpp',
   'segments/object_source_driver.cpp',
   'segments/object_versions_driver.cpp',
+  'segments/range_records_driver.cpp',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
   'segments/segment_origin_driver.cpp',

@@ -21,6 +21,9 @@ class OriginControl {
   /// that swarm can follow the node. Under the digest, both would draw on the same holder.
   [[nodiscard]] virtual bool is_segment_pulled(const std::string& origin,
                                                const Digest& stand_in) = 0;
+  /// A container waits for a short range, so prefetches may have to pause. With `took`, the range
+  /// has arrived after that time.
+  virtual void container_misses(bool uses_origin, std::optional<Duration> took) = 0;
   /// The result's start() waits for its turn.
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> govern(
       SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) = 0;

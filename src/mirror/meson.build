@@ -48,6 +48,8 @@ mirror_sources = files(
   'oci/tag_resolver_driver.cpp',
   'overlaybd/blob_url.cpp',
   'overlaybd/blobs_driver.cpp',
+  'overlaybd/storage_names.cpp',
+  'overlaybd/url_body_driver.cpp',
   'overlaybd/url_identity.cpp',
   'overlaybd/url_origin_driver.cpp',
 )

@@ -93,6 +93,9 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
   const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
                                          config.mirror.share_unproven};
   lookups_ = std::make_unique<ClusterLookups>(executor_, core_, writer_, lookups);
+  storage_names_ = std::make_unique<mirror::StorageNames>(
+      *lookups_, config.mirror.signature_parameters, config.mirror.access == "challenge");
+  fetches_->name_storage_in(*storage_names_);
   open_access();
   segments_ = std::make_unique<CachedSegments>(
       CachedSegments::Deps{core_, *local_, *writers_, *provenance_, writer_},
@@ -108,10 +111,12 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
   open_names();
   open_shared_objects(limits);
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
+  if (shared != nullptr && config.transfer.early_bytes != "own")
+    content_->keep_ranges_in(shared->ranges());
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
-      MirrorServer::Deps{*content_, *names_, *lookups_, *upstream_, *approvals_, metrics_,
-                         activity(), identity, worker_count(), shared},
+      MirrorServer::Deps{*content_, *names_, *lookups_, *upstream_, *approvals_, *storage_names_,
+                         metrics_, activity(), identity, worker_count(), shared},
       std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
@@ -225,6 +230,7 @@ asio::awaitable<void> ContentPath::stop(Duration grace) {
   co_await server().stop(grace);
   co_await hub_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   co_await objects_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
+  shared_->ranges().stop();
   co_await records_->flush();
   fetches_->stop();
   activity_->stop();

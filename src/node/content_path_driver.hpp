@@ -35,6 +35,7 @@ namespace waggle::mirror {
 class AccessDriver;
 class Registries;
 class SharedObjects;
+class StorageNames;
 class UpstreamDriver;
 }  // namespace waggle::mirror
 
@@ -137,6 +138,7 @@ class ContentPath {
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<ClusterLookups> lookups_;
+  std::unique_ptr<mirror::StorageNames> storage_names_;
   std::unique_ptr<ProvenanceStore> provenance_;
   std::unique_ptr<CachedSegments> segments_;
   std::unique_ptr<mirror::AccessDriver> approvals_;

@@ -60,7 +60,7 @@ MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
       blobs_(deps.store, deps.upstream,
              {config.first_byte,
               request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity), access_,
-              deps.shared, config.signature_parameters}),
+              deps.shared, config.signature_parameters, &deps.storage}),
       server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;

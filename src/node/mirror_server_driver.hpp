@@ -32,6 +32,7 @@ class MirrorServer {
     content::SharedLookups& lookups;
     mirror::UpstreamDriver& upstream;
     mirror::AccessDriver& access;
+    const mirror::StorageNames& storage;
     ops::Metrics& metrics;
     Activity& activity;
     const Identity& identity;

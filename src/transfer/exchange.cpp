@@ -358,8 +358,19 @@ void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t begin, std::uint
   impl_->settle(now);
 }
 
-void Exchange::prefetch_when_idle(SwarmId swarm) {
-  if (Swarm* found = impl_->swarms.wake(swarm)) found->prefetch_when_idle();
+void Exchange::mark_container(SwarmId swarm) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->mark_container();
+}
+
+void Exchange::container_misses(TimePoint now, bool uses_origin, std::optional<Duration> took) {
+  impl_->context.origin_link.container_misses(now, uses_origin, took);
+  impl_->settle(now);
+}
+
+void Exchange::close_committed(TimePoint now, const SwarmTag& tag) {
+  Swarm* found = impl_->wake(tag);
+  if (found != nullptr && found->blob().is_committed() && found->idle_until()) found->close(now);
+  impl_->settle_woken(now);
 }
 
 FetchId Exchange::ask_segment_request(TimePoint now, const content::SegmentRequest& request) {
@@ -435,6 +446,8 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
     if (is_banned) return;
     impl_->context.paces.handle(now, from, *pace);
     for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->pace_heard(now);
+  } else if (const auto of_origin = OriginNotice::decode(payload)) {
+    if (!is_banned) impl_->context.origin_link.handle(now, from, *of_origin);
   } else if (const auto notice = PrecedenceMessage::decode(payload)) {
     if (is_banned) return;
     if (notice->kind == PrecedenceMessage::Kind::wait)
@@ -670,8 +683,11 @@ void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes,
   Swarm* found = impl_->wake(fetch);
   const SwarmFetch* running =
       found == nullptr ? nullptr : found->state().fetches.find_running(fetch);
-  if (running != nullptr)
-    impl_->context.waves.received(now, bytes - std::min(bytes, running->received), is_behind);
+  if (running != nullptr) {
+    const std::uint64_t added = bytes - std::min(bytes, running->received);
+    impl_->context.waves.received(now, added, is_behind);
+    impl_->context.origin_link.received(now, added, found->state().readers.are_all_prefetch());
+  }
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
   impl_->segments.received(now, fetch, bytes, is_behind);
   impl_->settle(now);
@@ -792,6 +808,11 @@ std::vector<SwarmStatus> Exchange::swarms() const {
 bool Exchange::has_chunk(SwarmId swarm, ChunkIndex chunk) const {
   const Swarm* found = impl_->swarms.find(swarm);
   return found != nullptr && found->blob().has(chunk);
+}
+
+bool Exchange::is_chunk_near(TimePoint now, SwarmId swarm, ChunkIndex chunk) const {
+  const Swarm* found = impl_->swarms.find(swarm);
+  return found != nullptr && found->is_chunk_near(now, chunk);
 }
 
 bool Exchange::is_proven(SwarmId swarm) const {

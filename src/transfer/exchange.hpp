@@ -396,9 +396,13 @@ class Exchange {
   /// See content::OriginControl::is_segment_pulled.
   [[nodiscard]] bool is_segment_pulled(TimePoint now, const std::string& server,
                                        const Digest& stand_in) const;
-  /// Whenever the swarm's sparse readers have left for a moment, up to config.extents_ahead_max
-  /// further extents of the blob are downloaded.
-  void prefetch_when_idle(SwarmId swarm);
+  /// The swarm's lazy readers are a container's. The rest of the blob is downloaded whenever that
+  /// does not delay them.
+  void mark_container(SwarmId swarm);
+  /// See content::OriginControl::container_misses. Swarms report their own misses.
+  void container_misses(TimePoint now, bool uses_origin, std::optional<Duration> took);
+  /// Closes the swarm if it is committed and has no reader.
+  void close_committed(TimePoint now, const SwarmTag& tag);
   /// A client reads the whole blob in ranges, so a response of the origin goes on between them.
   void expect_ranges(SwarmId swarm);
   /// Nobody waits for this reader, so its swarm gives way to those with other readers.
@@ -534,6 +538,8 @@ class Exchange {
   [[nodiscard]] std::optional<SwarmStatus> status(SwarmId swarm) const;
   [[nodiscard]] std::vector<SwarmStatus> swarms() const;
   [[nodiscard]] bool has_chunk(SwarmId swarm, ChunkIndex chunk) const;
+  /// True if a reader of the chunk would cause no request to the origin.
+  [[nodiscard]] bool is_chunk_near(TimePoint now, SwarmId swarm, ChunkIndex chunk) const;
   [[nodiscard]] bool is_proven(SwarmId swarm) const;
   [[nodiscard]] ExchangeStats stats() const;
   /// How busy the node is with uploads, for its probes to tell: 0 = idle, 255 = at least

@@ -11,6 +11,7 @@
 #include "transfer/output_queue.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/peer_paces.hpp"
+#include "transfer/precedence/origin_link.hpp"
 #include "transfer/precedence/uplink.hpp"
 #include "transfer/session/session_table.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -52,6 +53,7 @@ struct ExchangeContext {
   PeerPaces paces{origins, out};
   Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
   Uplink uplink{node.config().tuning.precedence, downlink, out};
+  OriginLink origin_link{node, out};
   ZoneProbe zone_probe{node.tuning().zones};
   StatusBoard board{node, out};
   WaveKeeper waves{node, board, out};

@@ -16,6 +16,8 @@ void run(ByteView bytes) {
     expect(pace->origin.size() <= limits::origin_bytes_max, "an origin keeps its limit");
   if (const auto notice = PrecedenceMessage::decode(bytes))
     expect(PrecedenceMessage::decode(notice->encode()).has_value(), "a notice encodes again");
+  if (const auto notice = OriginNotice::decode(bytes))
+    expect(OriginNotice::decode(notice->encode()).has_value(), "an origin notice encodes again");
   if (const auto status = NodeStatus::decode({}, bytes))
     expect(NodeStatus::decode({}, status->encode({})) == status, "a status encodes again");
   for (const ByteView message : node::ClaimBundles::split(bytes))
@@ -64,6 +66,7 @@ std::vector<Bytes> seeds() {
   for (const auto kind : {PaceMessage::Kind::ask, PaceMessage::Kind::answer})
     out.push_back(PaceMessage{kind, "https://registry.test:443"}.encode());
   out.push_back(PrecedenceMessage{}.encode());
+  out.push_back(OriginNotice{}.encode());
   out.push_back(NodeStatus{1, true, true, WavePlace{{}, 2}, {}, {3}}.encode({}));
   return out;
 }

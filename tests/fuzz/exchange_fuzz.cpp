@@ -199,6 +199,7 @@ class World {
         expect(decode_claim(claim->payload).has_value() ||
                    decode_lease(claim->payload).has_value() ||
                    PaceMessage::decode(claim->payload).has_value() ||
+                   OriginNotice::decode(claim->payload).has_value() ||
                    PrecedenceMessage::decode(claim->payload).has_value(),
                "claims that are sent decode");
       } else if (const auto* block = std::get_if<SendBlock>(&*output)) {

@@ -36,7 +36,7 @@ struct ObjectSource {
   bool is_s3 = false;
   /// Other nodes ask with other signatures, so each of them gets its own answer from the server.
   bool is_personal = false;
-  /// Even small reads fetch their segment unless the server is slow: other nodes will read it too.
+  /// Even small reads are kept, because other nodes will read them too.
   bool always_shares = false;
   /// Small objects and tails go into records, and segments displace no images and models.
   bool is_dataset = false;

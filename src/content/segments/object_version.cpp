@@ -212,6 +212,7 @@ ReadPattern::Plan ReadPattern::add(const ByteRange& request, std::uint64_t objec
   const std::uint64_t allowed = run / ReadRuns::ahead_one_in;
   Plan plan{.is_bulk = run > 0 || request.size() >= small_bytes || object_size <= segment_bytes,
             .continues = run > 0,
+            .run = run,
             .ahead_bytes = is_sole ? allowed : 0,
             .running = running};
   const std::uint64_t border = (request.last / segment_bytes + 1) * segment_bytes;

@@ -108,6 +108,7 @@ class ReadPattern {
   struct Plan {
     bool is_bulk = false;    ///< all of its parts are worth their chunks
     bool continues = false;  ///< an earlier request
+    std::uint64_t run = 0;   ///< see ReadRuns::add()
     std::uint64_t ahead_bytes = 0;
     /// The first bytes of the following segment, which are fetched early. Joining its swarm takes
     /// several round trips, in which the link would be idle.

@@ -66,6 +66,10 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
   if (auto cached = table_.find(steady_now(), query)) co_return *std::move(cached);
   CallbackGate<Resolution> gate(executor_);
   enter(table_.join(steady_now(), query), std::move(source), intent, gate.callback());
+  const bool is_done =
+      co_await gate.is_done_by(std::chrono::steady_clock::now() + VersionTable::hang_time_min);
+  if (auto stale = is_done ? std::nullopt : table_.find(steady_now(), query))
+    co_return *std::move(stale);
   const auto resolution = co_await gate.wait(std::chrono::steady_clock::time_point::max());
   co_return resolution.value();
 }

@@ -41,6 +41,8 @@ class RecordCache {
   /// False while the node is paused, and while a member is too old to read records. Content must
   /// then be stored as blobs.
   [[nodiscard]] virtual bool is_shared() = 0;
+  /// True if this node has such a record. Does no I/O.
+  [[nodiscard]] virtual bool contains(const Digest& name) = 0;
   /// Looks on this node, then at the holders that the directory names.
   virtual boost::asio::awaitable<RecordSearch> find(RecordQuery query) = 0;
   /// Stores what this node has from the server. @param is_claimed  the directory expects it

@@ -178,7 +178,8 @@ void SegmentBody::open_reader(Slot& slot) {
   if (!slot.fetch) return;
   report_.needs_network();
   const content::OriginAdvice advice = advise(slot.part.first);
-  if (source.always_shares && advice.pace.time_for(segment_bytes) <= unasked_time_max)
+  if (source.always_shares && plan_.run >= segment_bytes &&
+      advice.pace.time_for(segment_bytes) <= unasked_time_max)
     owner.is_sparse = false;
   if (plan_.continues && source.has_quota()) owner.is_sparse = false;
   const bool takes_rest = advice.wants_one_request && !running && &slot == &slots_.back();

@@ -21,7 +21,7 @@ class SegmentBody final : public content::BlobReader {
   static constexpr std::size_t window_max = 32;
   static constexpr std::size_t held_window_max = 16;   ///< of segments that nodes hold
   static constexpr std::size_t memory_window_max = 3;  ///< the same if they cannot be stored
-  /// With ObjectSource::always_shares, any read fetches a segment that takes no longer.
+  /// With ObjectSource::always_shares, a scan fetches all of a segment that takes no longer.
   static constexpr Duration unasked_time_max = std::chrono::milliseconds(500);
 
   /// @param is_refuted  the server's bytes have failed the digest that the version had

@@ -15,6 +15,30 @@ namespace {
 
 namespace asio = boost::asio;
 
+/// One attempt to get a range from the server.
+class StreamBody final : public content::BlobReader {
+ public:
+  StreamBody(const SourcedVersion& object, const ByteRange& range)
+      : size_(object.known->version.size), stream_(object, range) {
+    stream_.forbid_retries();
+  }
+
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{size_, content::Source::upstream};
+  }
+  content::Async<BodyPart> next(ByteRange, content::Deadline) override {
+    const auto count = co_await stream_.read(buffer_);
+    if (!count) co_return count.error();
+    co_return BodyPart::of(ByteView(buffer_).first(*count));
+  }
+  void cancel() override { stream_.cancel(); }
+
+ private:
+  std::uint64_t size_;
+  RangeStream stream_;
+  Bytes buffer_ = Bytes(32 * limits::KiB);  ///< small, because a read waits until it is full
+};
+
 class PiecesBody final : public content::BlobReader {
  public:
   PiecesBody(const asio::any_io_executor& executor, content::BlobStore& store,
@@ -133,6 +157,8 @@ SharedObjects::SharedObjects(const asio::any_io_executor& executor,
       settings_(std::move(settings)),
       fetches_(executor, deps),
       records_(deps.records),
+      ranges_(executor,
+              {deps.store, deps.records, deps.control, settings_.on_bytes, settings_.observer}),
       versions_(
           executor, deps.lookups, deps.records.writes(),
           settings_.is_shared ? VersionProbe::Deps{&fetches_, &records_} : VersionProbe::Deps{}) {}
@@ -192,6 +218,28 @@ std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& o
   content::ReadReport report(settings_.observer, object.source->label);
   report.set_size(object.known->version.size);
   return std::make_unique<ShortBody>(std::move(deps), object, range, std::move(report));
+}
+
+std::unique_ptr<content::BlobReader> SharedObjects::read_scattered(const SourcedVersion& object,
+                                                                   const ByteRange& range) {
+  const ObjectSource& source = *object.source;
+  const ObjectVersion& version = object.known->version;
+  const std::uint64_t index = range.first / segment_bytes;
+  if (!is_kept(object) || !ranges_.takes(range) || range.size() == version.size) return nullptr;
+  const std::uint64_t run = object.known->pattern.add(range, version.size).run;
+  // A scan turns to segments at a border, so that it fetches nothing twice.
+  const bool is_scan = run + RangeRecords::read_bytes_max >
+                       segment_bytes + range.last - version.segment(index).first;
+  const bool saves_requests = run > RangeRecords::record_bytes && source.has_quota();
+  const bool prefers_segment =
+      is_scan || saves_requests || fetches_.running(object, index) || fetches_.held(object, index);
+  if (prefers_segment && !ranges_.has(object.name(), range)) return nullptr;
+  RangeSource ranges{object.name(), source.label, source.supply, [object](const ByteRange& part) {
+                       return std::make_unique<StreamBody>(object, part);
+                     }};
+  ranges.label.size = version.size;
+  return ranges_.read(std::move(ranges), range, prefers_segment ? 0 : run,
+                      version.segment(index).last + 1);
 }
 
 std::unique_ptr<content::BlobReader> SharedObjects::read_segments(const SourcedVersion& object,

@@ -5,6 +5,7 @@
 #include "content/blob_reader_driver.hpp"
 #include "content/read_report.hpp"
 #include "content/segments/object_versions_driver.hpp"
+#include "content/segments/range_records_driver.hpp"
 #include "content/segments/segment_fetches_driver.hpp"
 
 #include <functional>
@@ -36,6 +37,7 @@ class SharedObjects {
   [[nodiscard]] ObjectVersions& versions() { return versions_; }
   [[nodiscard]] ObjectRecords& records() { return records_; }
   [[nodiscard]] content::ClusterWrites& writes() { return records_.cache().writes(); }
+  [[nodiscard]] RangeRecords& ranges() { return ranges_; }
   [[nodiscard]] SegmentFetches& fetches() { return fetches_; }
   [[nodiscard]] content::BlobStore& store() { return store_; }
   /// If a record has the whole object, makes its bytes the object's segment as well.
@@ -64,7 +66,10 @@ class SharedObjects {
   [[nodiscard]] std::unique_ptr<content::BlobReader> read(const SourcedVersion& object,
                                                           const ByteRange& range,
                                                           PieceListener on_piece);
-  /// The same for any range of an object whose blobs are known.
+  /// A reader of a container's range from RangeRecords. Null if segments suit the read better.
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read_scattered(const SourcedVersion& object,
+                                                                    const ByteRange& range);
+  /// Like the first, for any range of an object whose blobs are known.
   /// @param pieces  the object's blobs, in order
   /// @param locate  is called before a piece is opened
   [[nodiscard]] std::unique_ptr<content::BlobReader> read(
@@ -83,6 +88,7 @@ class SharedObjects {
   Settings settings_;
   SegmentFetches fetches_;
   ObjectRecords records_;
+  RangeRecords ranges_;
   ObjectVersions versions_;
   /// Versions whose ETag does not identify their bytes. They are read from the server alone.
   std::vector<std::string> refuted_;

@@ -3,6 +3,7 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
+#include "content/segments/range_records_driver.hpp"
 #include "http/date.hpp"
 #include "http/error.hpp"
 
@@ -84,12 +85,14 @@ std::optional<VersionProbe::Opening> VersionProbe::choose_opening(const ReadInte
                             ? wanted.first % segment_bytes != 0
                             : wanted.kind == RangeSpec::Kind::suffix ||
                                   wanted.last < wanted.first + 2 * ReadPattern::small_bytes - 1;
+  // A record may have such a range.
+  if (source_->always_shares && wanted.is_within(RangeRecords::read_bytes_max)) return std::nullopt;
   if (is_short && !source_->always_shares) {
     const auto range = deps_.records->keeps_bytes(*source_) ? short_opening(wanted) : std::nullopt;
     return range ? std::optional(Opening{*range, false}) : std::nullopt;
   }
   if (wanted.kind == RangeSpec::Kind::suffix || !deps_.fetches->has_room()) return std::nullopt;
-  const bool is_whole = source_->always_shares || wanted.kind == RangeSpec::Kind::open;
+  const bool is_whole = wanted.kind == RangeSpec::Kind::open;
   if (is_whole && index == 0 && intent.wants_checksums && deps_.fetches->expects_small(*source_))
     return Opening{RangeSpec{}, true};
   const ObjectVersion longest{.size = (index + 1) * segment_bytes};

@@ -18,9 +18,7 @@ static_assert(shared_version_valid_max < Freshness::settling_time);
 constexpr Duration unshareable_for = std::chrono::minutes(10);
 /// A version that is served because the server fails is served so long before the next attempt.
 constexpr Duration stale_valid_for = std::chrono::seconds(5);
-/// A request that fails after this time has hung. For `hang_valid_for`, stale reads wait for no
-/// other.
-constexpr Duration hang_time_min = std::chrono::seconds(2);
+/// For so long after a request has hung, stale reads wait for no other.
 constexpr Duration hang_valid_for = std::chrono::seconds(30);
 /// Beside older members, reads of a larger object ask the directory once in this time.
 constexpr std::uint64_t single_read_bytes_max = 256 * limits::KiB;
@@ -68,7 +66,8 @@ std::optional<Resolution> VersionTable::find(TimePoint now, const VersionQuery& 
     return std::nullopt;
   const Entry& entry = found->second;
   const Verdict verdict = judge(now, query, entry.answer);
-  const bool is_stale = verdict == Verdict::fallback && now < entry.retry_at;
+  const bool is_stale =
+      verdict == Verdict::fallback && (now < entry.retry_at || is_overdue(now, query));
   const bool is_unshareable = !entry.answer.resolution.is_cacheable() && now < entry.retry_at;
   if (!is_stale && !is_unshareable && (verdict != Verdict::fresh || needs_home(now, query, entry)))
     return std::nullopt;
@@ -76,6 +75,12 @@ std::optional<Resolution> VersionTable::find(TimePoint now, const VersionQuery& 
   resolution.source = content::Source::local;
   resolution.is_stale = is_stale;
   return resolution;
+}
+
+bool VersionTable::is_overdue(TimePoint now, const VersionQuery& query) const {
+  const auto oldest = flights_.lower_bound({query.name, 0});
+  return !query.policy.subject.is_writable() && oldest != flights_.end() &&
+         oldest->first.name == query.name && now - oldest->second.began >= hang_time_min;
 }
 
 bool VersionTable::may_join(TimePoint now, const Flight& flight) const {
@@ -100,6 +105,7 @@ VersionTable::FlightId VersionTable::join(TimePoint now, const VersionQuery& que
   Flight flight{query};
   flight.query.needs_server = needs_server;
   flight.is_refuted = entry.is_refuted;
+  flight.began = now;
   flight.last = entry.answer;
   flight.last.resolution.source = content::Source::local;
   const bool uses_cache = !needs_server && query.policy.revalidate != Duration::zero();
@@ -342,6 +348,9 @@ VersionTable::Landing VersionTable::land(const FlightId& id) {
   const auto& other = entry.answer.evidence;
   if (!evidence) {
     if (!landing.resolution.error) mark_unshareable(flight.answered, id.name);
+    // A later outage must not open a refused URL again. For a bucket, handle_server() sees to that.
+    if (!landing.resolution.is_server_failing() && !flight.query.policy.subject.is_writable())
+      entry.answer.evidence.reset();
     return landing;
   }
   // A flight that began later may have landed already.

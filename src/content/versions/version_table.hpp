@@ -30,6 +30,8 @@ class VersionTable {
  public:
   /// Beyond this the oldest entry is dropped, and its object is looked up again.
   static constexpr std::size_t entries_max = 32'768;
+  /// A request that has had no answer for this time has hung.
+  static constexpr Duration hang_time_min = std::chrono::seconds(2);
   /// The length of Step::wait.
   static constexpr Duration wait_period = std::chrono::milliseconds(5);
 
@@ -122,6 +124,7 @@ class VersionTable {
     std::optional<content::Evidence> stored{};  ///< of that record on disk
     std::optional<TimePoint> asked{};           ///< the stamp of the request under way
     std::uint64_t sharing_key = 0;
+    TimePoint began{};
     TimePoint wait_until{};
     TimePoint answered{};
     bool has_skipped_zones = false;  ///< as in RecordSearch
@@ -140,6 +143,8 @@ class VersionTable {
                                                   const Answer& answer) const;
   [[nodiscard]] bool needs_home(TimePoint now, const VersionQuery& query, const Entry& entry) const;
   [[nodiscard]] bool may_join(TimePoint now, const Flight& flight) const;
+  /// True if the check of a URL hangs. Buckets have one check for the whole server instead.
+  [[nodiscard]] bool is_overdue(TimePoint now, const VersionQuery& query) const;
   [[nodiscard]] bool is_only_flight(const FlightId& id) const;
   [[nodiscard]] Step choose_source(TimePoint now, const FlightId& id, Flight& flight);
   [[nodiscard]] Step fall_back(TimePoint now, Flight& flight);

@@ -179,6 +179,8 @@ class UpstreamRequest {
   /// After start() failed because a host was refused or could not be connected: that host:port.
   /// Empty otherwise.
   [[nodiscard]] virtual std::string refused() const = 0;
+  /// True if the bytes of the latest read did not come from the server.
+  [[nodiscard]] virtual bool is_from_cache() const { return false; }
 };
 
 struct UpstreamServices;

@@ -4,7 +4,10 @@
 #include "base/files/json_text.hpp"
 #include "base/limits.hpp"
 #include "content/segments/shared_objects_driver.hpp"
+#include "http/entity_tag.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
+#include "mirror/overlaybd/storage_names.hpp"
+#include "mirror/overlaybd/url_body_driver.hpp"
 #include "mirror/overlaybd/url_origin_driver.hpp"
 
 #include <nlohmann/json.hpp>
@@ -91,7 +94,9 @@ class OverlaybdAnswer final : private BlobAnswer {
 
   asio::awaitable<void> serve() {
     const bool head = exchange_.request().is_head();
-    const auto header = exchange_.request().header("Range");
+    // Azure's SDKs send this header, and its storage prefers it.
+    auto header = exchange_.request().header("x-ms-range");
+    if (header.empty()) header = exchange_.request().header("Range");
     const bool ranged = !head && !header.empty();  // RFC 9110 section 14.2: GET only
     const auto spec = ranged ? parse_range(header) : std::nullopt;
     if (ranged && !spec) co_return co_await refuse_range(std::nullopt);
@@ -99,7 +104,7 @@ class OverlaybdAnswer final : private BlobAnswer {
       const bool is_answered = co_await serve_shared(spec);
       if (is_answered) co_return;
     }
-    if (ranged && !condition_holds()) co_return co_await refuse_condition();
+    if (ranged && !condition_holds()) co_return co_await refuse_condition("If-Range");
     const auto reader = open(spec);
     reader_ = reader.get();
     const auto info = co_await open_reader(reader.get());
@@ -128,7 +133,10 @@ class OverlaybdAnswer final : private BlobAnswer {
         content::Protocol::overlaybd, config_.signature_parameters, config_.access != nullptr));
     ReadIntent intent;
     if (!request.is_head()) intent.range = spec.value_or(RangeSpec{});
-    const Resolution resolution = co_await versions.resolve(source, intent);
+    Resolution resolution = co_await versions.resolve(source, intent);
+    // The client may know a newer version than this node.
+    intent.needs_server = resolution.known && !is_matched(resolution.known->version.etag);
+    if (intent.needs_server) resolution = co_await versions.resolve(source, intent);
     if (!resolution.known) {
       // Some servers refuse ranges but send the whole.
       if (!resolution.error ||
@@ -142,8 +150,10 @@ class OverlaybdAnswer final : private BlobAnswer {
     const auto range = spec ? resolve_range(*spec, size) : std::nullopt;
     etag_ = resolution.known->version.etag;
     served_.source = resolution.source;
-    if (spec && !condition_holds()) {
-      co_await refuse_condition();
+    if (!is_matched(etag_)) {
+      co_await refuse_condition("If-Match");
+    } else if (spec && !condition_holds()) {
+      co_await refuse_condition("If-Range");
     } else if (spec && !range) {
       co_await refuse_range(size);
     } else if (request.is_head() || size == 0) {
@@ -158,10 +168,19 @@ class OverlaybdAnswer final : private BlobAnswer {
     co_return exchange_.begun();
   }
 
+  [[nodiscard]] std::optional<Digest> layer_of(const ObjectVersion& version,
+                                               const ByteRange& range) const {
+    if (config_.storage == nullptr) return std::nullopt;
+    const auto authorization = exchange_.request().header("Authorization");
+    return config_.storage->find(config_.storage->key_of(blob_.url, authorization, version.etag),
+                                 version.size, range);
+  }
+
   asio::awaitable<error_code> send_shared(SourcedVersion object, std::optional<ByteRange> range) {
     const std::uint64_t size = object.known->version.size;
     const ByteRange body = range.value_or(ByteRange{0, size - 1});
-    const auto reader = config_.shared->read(object, body, {});
+    UrlBody reader(exchange_.executor(), *config_.shared, object, body,
+                   layer_of(object.known->version, body), config_.first_byte);
     std::function<void(content::Source)> on_first_bytes = [&](content::Source source) {
       served_.source = source;
       note_first_byte();
@@ -169,7 +188,7 @@ class OverlaybdAnswer final : private BlobAnswer {
     };
     const Patience whole{.whole_bytes_max = whole_range_bytes_max};
     const SentBody sent =
-        co_await send_body(&exchange_, reader.get(), body, std::move(on_first_bytes), whole);
+        co_await send_body(&exchange_, &reader, body, std::move(on_first_bytes), whole);
     served_.body_bytes = sent.bytes;
     if (sent.error && exchange_.begun()) cut(sent.is_client_gone ? error_code() : sent.error);
     co_return sent.error;
@@ -197,6 +216,12 @@ class OverlaybdAnswer final : private BlobAnswer {
     blob.policy.hold_tail = !range;
     blob.policy.can_fall_back = false;  // overlaybd has no other server to ask
     return store_.open(blob, range);
+  }
+
+  /// If-Match names this version, or is absent.
+  [[nodiscard]] bool is_matched(std::string_view etag) const {
+    const auto list = exchange_.request().header("If-Match");
+    return list.empty() || lists_etag(list, etag, false);
   }
 
   /// If-Range names this very digest, or is absent. Another would ask for a 200.
@@ -252,10 +277,10 @@ class OverlaybdAnswer final : private BlobAnswer {
                              "ask for one range, as bytes=FIRST-LAST"));
   }
 
-  asio::awaitable<void> refuse_condition() {
+  asio::awaitable<void> refuse_condition(const std::string& header) {
     return refuse(412, {},
-                  error_body("CONDITION_FAILED", "If-Range does not name this content",
-                             "leave If-Range out"));
+                  error_body("CONDITION_FAILED", header + " does not name this content",
+                             "leave " + header + " out"));
   }
 
   asio::awaitable<void> refuse(unsigned status, HeaderList headers, std::string body) {

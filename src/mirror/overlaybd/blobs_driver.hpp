@@ -16,6 +16,7 @@
 namespace waggle::mirror {
 
 class SharedObjects;
+class StorageNames;
 
 struct BlobsConfig {
   Duration first_byte = std::chrono::seconds(8);  ///< also the longest wait for any later byte
@@ -23,6 +24,7 @@ struct BlobsConfig {
   AccessDriver* access = nullptr;                 ///< as in OciConfig
   SharedObjects* shared = nullptr;  ///< for URLs without a digest; null: they are passed through
   std::vector<std::string> signature_parameters{};  ///< see url_identity()
+  const StorageNames* storage = nullptr;            ///< may be null
 };
 
 /// GET and HEAD. Statuses: 400 no URL, 403 refused host, or upstream's 401 and 403, 404 upstream's

@@ -13,6 +13,8 @@ namespace waggle::mirror {
 
 /// How long a server's answer to one URL holds, and so how long a revoked signature still works.
 constexpr Duration url_revalidate = std::chrono::seconds(1);
+/// A running container cannot do without its layers, however long their server fails.
+constexpr Duration url_outage_max = std::chrono::years(1);
 
 UrlOrigin::UrlOrigin(UpstreamDriver& upstream, UrlSource source)
     : upstream_(upstream), source_(std::move(source)) {}
@@ -75,6 +77,7 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
     source.identity += " " + sha256_of(as_bytes(source.identity + " " + authorization)).hex();
   source.question = url + " " + authorization;
   source.revalidate = url_revalidate;
+  if (protocol == content::Protocol::overlaybd) source.stale_if_error = url_outage_max;
   source.label = {shown_url(url), protocol};
   source.supply = UrlOrigin(upstream, {url, authorization}).supply();
   if (const auto server = upstream.origin_of_url(url)) source.server = *server;

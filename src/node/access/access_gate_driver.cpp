@@ -211,6 +211,10 @@ void AccessGate::delivered(const Digest& digest, content::Supply supply) {
 
 void AccessGate::read_by_name(const content::BlobRef& blob) {
   content::Supply supply = blob.origin->supply();
+  // A layer that was found by its storage's URL keeps the places that its holders know.
+  if (blob.policy.protocol == content::Protocol::overlaybd && supply.place.name.empty() &&
+      store_.of(blob.digest).empty() && !core_.inventory().size_here(blob.digest))
+    fetch_record(blob.digest);
   if (supply.place.name.empty() || store_.of(blob.digest).has(supply.place)) return;
   // Only the holders know whether it came in under `challenge`.
   if (Supplier::of(supply, store_.policy()).audience == Audience::everybody &&

@@ -37,6 +37,7 @@ constexpr Duration stream_wait_max = std::chrono::seconds(60);
 /// Well below the 10 s that huggingface_hub waits for the next byte.
 constexpr Duration trickle_interval_max = std::chrono::seconds(2);
 
+constexpr std::string_view no_room_cause = "the cache has no room for it, or its disk fails";
 constexpr std::string_view paused_cause = "this node is paused";
 
 content::ContentLabel label_of(const content::BlobRef& blob) {
@@ -95,6 +96,20 @@ const Digest& empty_digest() {
   return digest;
 }
 
+/// Turns to the second reader if the first fails.
+/// @param is_refusal_final  the first has asked with this caller's own URL
+std::unique_ptr<content::BlobReader> with_fallback(
+    std::unique_ptr<content::BlobReader> first,
+    std::function<std::unique_ptr<content::BlobReader>()> second, bool is_refusal_final = false) {
+  return std::make_unique<MendingReader>(
+      std::move(first), [second = std::move(second),
+                         is_refusal_final](const boost::system::error_code& error) mutable {
+        const bool is_final = is_refusal_final && (error == MirrorError::no_credential ||
+                                                   error == MirrorError::not_found);
+        return second && !is_final ? std::exchange(second, nullptr)() : nullptr;
+      });
+}
+
 using content::FixedReader;
 
 }  // namespace
@@ -128,6 +143,12 @@ ContentDriver::ContentDriver(boost::asio::any_io_executor strand, const Config::
 
 ContentDriver::~ContentDriver() { deps_.fetches.tell_fresh_bytes({}); }
 
+void ContentDriver::keep_ranges_in(mirror::RangeRecords& records) {
+  layers_ = std::make_unique<LayerRanges>(
+      strand_, LayerRanges::Deps{records, deps_.distributor, deps_.lookups, deps_.metrics,
+                                 deps_.activity.downloads()});
+}
+
 bool ContentDriver::ready() const { return !is_draining_ && deps_.distributor.ready(deps_.now()); }
 
 bool ContentDriver::paused() const {
@@ -152,6 +173,7 @@ void ContentDriver::swarm_tainted(const transfer::SwarmTainted& tainted) {
   deps_.lookups.keep(taint_name(tainted.digest, tainted.origin), {tainted.digest, 0, {}},
                      content::SharedLookups::Reach::node);
   swarms_.set_tainted(tainted.swarm);
+  if (layers_) layers_->remove(tainted.digest);
 }
 
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {
@@ -234,7 +256,10 @@ ContentDriver::Reader ContentDriver::open_granted(const content::BlobRef& blob, 
 ContentDriver::Reader ContentDriver::open_unstored(const content::BlobRef& blob, const Range& range,
                                                    Grant grant,
                                                    const std::shared_ptr<Detours>& detours) {
-  constexpr std::string_view cause = "the cache has no room for it, or its disk fails";
+  constexpr std::string_view cause = no_room_cause;
+  if (range && may_use_records(blob, range) && !deps_.distributor.has_holder(blob.digest))
+    return with_fallback(layers_->read(blob, *range, nullptr),
+                         [=, this] { return open_unshared(blob, range, cause); });
   const auto size = blob.size && !blob.origin->is_server()
                         ? blob.size
                         : deps_.distributor.announced_size(blob.digest);
@@ -410,7 +435,34 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   // Parts of objects are reported as one download, and may be replicas, so they keep to swarms.
   if (failure && is_named_blob && blob.size.value_or(UINT64_MAX) <= SmallCopies::bytes_max)
     return open_small(blob, range, origin);
+  if (range && may_use_records(blob, range) && !is_held())
+    return open_for_container(blob, *range, origin);
   return open_shared(blob, range, origin);
+}
+
+bool ContentDriver::may_use_records(const content::BlobRef& blob, const Range& range) const {
+  return layers_ && layers_->takes(blob, range) && !is_tainted(blob);
+}
+
+ContentDriver::Reader ContentDriver::open_for_container(content::BlobRef blob,
+                                                        const mirror::RangeSpec& range,
+                                                        const std::string& origin_id) {
+  const LayerRanges::Choice choice = layers_->choose(deps_.now(), blob, range, origin_id);
+  if (choice.needs_probe)
+    return with_fallback(
+        layers_->probe(blob), [=, this] { return open_shared(blob, range, origin_id); }, true);
+  // The server may have told this caller another size, and so mean other bytes.
+  if (blob.size && blob.size != choice.size) return open_shared(blob, range, origin_id);
+  blob.size = choice.size;
+  if (!choice.uses_records) return open_shared(blob, range, origin_id);
+  // A reader of nothing keeps the node in the swarm, which completes the layer.
+  constexpr mirror::RangeSpec nothing{mirror::RangeSpec::Kind::closed, limits::blob_bytes_max,
+                                      limits::blob_bytes_max, 0};
+  Reader beside = choice.has_room ? open_shared(blob, nothing, origin_id) : nullptr;
+  return with_fallback(layers_->read(blob, range, std::move(beside)), [=, this] {
+    return choice.has_room ? open_shared(blob, range, origin_id)
+                           : open_unshared(blob, range, no_room_cause);
+  });
 }
 
 ContentDriver::Reader ContentDriver::open_small(const content::BlobRef& blob, const Range& range,
@@ -500,10 +552,10 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
                                                  const std::string& origin_id) {
   std::optional<SwarmId> swarm;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
-    // With the size, the first request can be for the reader's range. Only the Hub vouches for it:
-    // any client's manifest may have named a layer's.
+    // With the size, the first request can be for the reader's range. The Hub and a container's
+    // server vouch for it, but any client's manifest may have named a layer's.
     const bool has_size =
-        transfer::is_provisional(origin_id) ||
+        transfer::is_provisional(origin_id) || blob.policy.prefetches ||
         (blob.policy.sparse && blob.policy.protocol == content::Protocol::huggingface);
     swarm =
         deps_.distributor.open(now, {blob.digest, origin_id}, has_size ? blob.size : std::nullopt);
@@ -516,8 +568,13 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
       deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id),
                                   !is_claim && !transfer::is_provisional(origin_id));
     }
-    const bool may_retry =
-        deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
+    FetchTarget target{blob.origin, blob.size, blob.policy.protocol};
+    if (layers_ && blob.policy.prefetches) {
+      target.splice = [this, blob](const mirror::ByteRange& chunks) {
+        return is_tainted(blob) ? nullptr : layers_->splice(blob, chunks);
+      };
+    }
+    const bool may_retry = deps_.fetches.add_target(*swarm, std::move(target));
     if (may_retry) exchange.retry_upstream(now, *swarm);
     const auto is_running = [&exchange](SwarmId id) { return exchange.status(id).has_value(); };
     for (const SwarmId ended : swarms_.sweep(is_running)) {
@@ -551,6 +608,8 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
 
 void ContentDriver::swarm_proven(SwarmId swarm) {
   deps_.gate.swarm_proven(swarm, deps_.fetches.failure(swarm).error.failed());
+  if (const auto status = deps_.distributor.exchange().status(swarm))
+    deps_.fetches.swarm_proven(swarm, {status->key.digest, status->size.value_or(0)});
   swarms_.set_proven(swarm);
 }
 
@@ -564,12 +623,15 @@ bool ContentDriver::swarm_named(SwarmId swarm, const Digest& digest) {
 void ContentDriver::swarm_committed(SwarmId swarm) {
   if (const auto found = provisional_.find(swarm); found != provisional_.end())
     found->second->committed();
+  const auto status = layers_ ? deps_.distributor.exchange().status(swarm) : std::nullopt;
+  if (status) layers_->remove(status->key.digest);
 }
 
 void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
   if (swarms_.is_segment(swarm))
     remove_if_damaged(deps_.now(), deps_.distributor.inventory(), deps_.payload.partial(swarm));
   if (!discard) deps_.gate.swarm_ended(swarm);
+  if (discard) deps_.fetches.chunks_discarded(swarm);
   swarms_.close(swarm, discard);
 }
 

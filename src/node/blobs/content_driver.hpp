@@ -9,6 +9,7 @@
 #include "content/shared_lookups.hpp"
 #include "node/access/access_gate_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
+#include "node/blobs/layer_ranges_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
@@ -98,6 +99,8 @@ class ContentDriver final : public content::BlobStore {
   /// @param discard  the bytes were wrong: readers that have served some fail, the others wait
   void swarm_closed(SwarmId swarm, bool discard);
 
+  /// Containers' reads may use these records, which must outlive all readers and fetches.
+  void keep_ranges_in(mirror::RangeRecords& records);
   void set_draining() { is_draining_ = true; }
   /// The number of clients that are reading from the cache or from a swarm.
   [[nodiscard]] std::size_t open_readers() const { return activity_.reader_count(); }
@@ -121,6 +124,11 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] Reader open_miss(const content::BlobRef& blob, const Range& range, Grant grant);
   [[nodiscard]] Reader open_shared(const content::BlobRef& blob, const Range& range,
                                    const std::string& origin_id);
+  /// True for a container's read that LayerRanges may serve.
+  [[nodiscard]] bool may_use_records(const content::BlobRef& blob, const Range& range) const;
+  /// Such a read of a layer without holders.
+  [[nodiscard]] Reader open_for_container(content::BlobRef blob, const mirror::RangeSpec& range,
+                                          const std::string& origin_id);
   /// Takes a small blob that has no server from one holder, or else from its swarm.
   [[nodiscard]] Reader open_small(const content::BlobRef& blob, const Range& range,
                                   const std::string& origin_id);
@@ -163,7 +171,8 @@ class ContentDriver final : public content::BlobStore {
   std::map<SwarmId, ProvisionalSwarm*> provisional_;
   std::map<Digest, std::string> places_;
   StreamQueue streams_;
-  std::optional<SwarmId> bench_swarm_;  ///< of the latest `waggle bench net`
+  std::unique_ptr<LayerRanges> layers_;  ///< may be null
+  std::optional<SwarmId> bench_swarm_;   ///< of the latest `waggle bench net`
   std::uint64_t transient_count_ = 0;
   bool is_draining_ = false;
 };

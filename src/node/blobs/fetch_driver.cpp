@@ -79,6 +79,8 @@ struct FetchDriver::Fetch {
   std::uint64_t received = 0;  ///< body bytes
   TimePoint awaits_hash_from{};
   bool whole = false;  ///< upstream knows no ranges: a body that breaks off is lost
+  /// See mirror::StorageNames::key_of(). Empty unless all responses so far had the same.
+  std::optional<std::string> object;
   std::size_t resumes = 0;
   Backoff vain_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
   std::uint64_t before_resume = 0;              ///< `received` at the last one
@@ -257,7 +259,12 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
     asked->kind = mirror::RangeSpec::Kind::open;
   while (true) {
     const std::uint64_t focus = std::exchange(fetch->command.focus, 0);
-    if (asked && focus > range.first && focus <= range.last) {
+    const bool may_splice =
+        asked && target.splice && fetch->resumes == 0 && fetch->command.stream_end == 0;
+    if (auto spliced = may_splice ? target.splice(range) : nullptr) {
+      fetch->request = std::move(spliced);
+    } else if (asked && focus > range.first && focus <= range.last) {
+      fetch->object = "";  // its second response is not seen here
       fetch->request = std::make_unique<FocusedRequest>(
           target.origin, range, focus, metrics_,
           [this, swarm = fetch->command.swarm, focus](ByteView bytes) {
@@ -269,10 +276,28 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
     auto head = co_await fetch->request->start();
     count_answer(metrics_, head);
     report_answer(*fetch, head);
+    if (!mirror::error_of(head)) note_object(*fetch, *head);
     const bool is_first_range = asked && range.first == 0;
     if (fetch->canceled || !is_first_range || !head || !refuses_range(*head)) co_return head;
     asked.reset();
   }
+}
+
+void FetchDriver::note_object(Fetch& fetch, const mirror::UpstreamHead& head) const {
+  const bool is_layer = storage_names_ != nullptr && fetch.target.protocol == ops::Protocol::oci;
+  const std::string object =
+      is_layer ? storage_names_->key_of(head.url, head.authorization, head.etag) : "";
+  fetch.object = fetch.object.value_or(object) == object ? object : "";
+}
+
+void FetchDriver::swarm_proven(SwarmId swarm, const content::Piece& blob) {
+  const auto ways = ways_.find(swarm);
+  if (ways != ways_.end() && !ways->second.deliveries.object().empty())
+    storage_names_->keep(blob, ways->second.deliveries);
+}
+
+void FetchDriver::chunks_discarded(SwarmId swarm) {
+  if (const auto ways = ways_.find(swarm); ways != ways_.end()) ways->second.deliveries = {};
 }
 
 void FetchDriver::report_answer(const Fetch& fetch,
@@ -381,6 +406,7 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::begin_response(
   if (stream.continues_with(range)) {
     fetch->request = std::move(stream.request);
     fetch->request_end = stream.unread.last + 1;
+    fetch->object = stream.object;
     co_await asio::post(strand_, asio::use_awaitable);  // out of the input that began this
     for (Bytes gap; stream.unread.first < range.first;) {
       gap.resize(std::min<std::uint64_t>(read_bytes, range.first - stream.unread.first));
@@ -610,7 +636,8 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_run(std::shared_ptr<F
           std::move(fetch->request),
           {fetch->stop, fetch->request_end - 1},
           fetch->layout.size(),
-          fetch->logged_in};
+          fetch->logged_in,
+          fetch->object.value_or("")};
     }
     const bool must_wait = note_received(*fetch, *run, *count);
     if (!fetch->canceled) deliver_chunks(fetch, *run);
@@ -660,7 +687,8 @@ bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count)
   const bool has_frame =
       run.filled / limits::relay_frame_bytes > before / limits::relay_frame_bytes ||
       run.filled == run.buffer->size();
-  metrics_.add_bytes(fetch.target.protocol, ops::ByteSource::upstream, count);
+  if (!fetch.request || !fetch.request->is_from_cache())
+    metrics_.add_bytes(fetch.target.protocol, ops::ByteSource::upstream, count);
   if (!has_frame) return false;
   const bool has_head = run.offset == 0 && fetch.layout.chunk_count() > 1 &&
                         run.filled >= transfer::head_bytes && before < transfer::head_bytes;
@@ -720,8 +748,13 @@ void FetchDriver::report_chunks(Fetch& fetch, ChunkIndex first,
     const ChunkIndex chunk{index++};
     if (stored.verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
     input_([&](TimePoint now, transfer::Exchange& exchange) {
+      const SwarmId swarm = fetch.command.swarm;
+      const bool was_missing = !exchange.has_chunk(swarm, chunk);
       exchange.fetch_chunk(now, fetch.command.fetch, chunk, stored.blocks, stored.verdict,
                            stored.link, stored.signature);
+      if (const auto ways = ways_.find(swarm); ways != ways_.end())
+        ways->second.deliveries.add(chunk, fetch.object.value_or(""),
+                                    was_missing && exchange.has_chunk(swarm, chunk));
     });
     payload_.take_back_buffer(fetch.command.swarm, chunk, buffer);  // relays now read the store
     budget_.stored(fetch.layout.chunk_size(chunk));

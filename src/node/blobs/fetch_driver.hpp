@@ -9,6 +9,7 @@
 #include "http/client/trouble_log.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
+#include "mirror/overlaybd/storage_names.hpp"
 #include "node/blobs/fetch/chunk_budget.hpp"
 #include "node/blobs/fetch/chunk_buffers_driver.hpp"
 #include "node/blobs/fetch/open_response_driver.hpp"
@@ -35,6 +36,9 @@ struct FetchTarget {
   std::shared_ptr<const content::Origin> origin;  ///< null: every origin was denied
   std::optional<std::uint64_t> expected_size;
   ops::Protocol protocol = ops::Protocol::oci;
+  /// May be empty. Returns a request for whole chunks that spares what is cached otherwise, or
+  /// null.
+  std::function<std::unique_ptr<mirror::UpstreamRequest>(const mirror::ByteRange&)> splice{};
   /// @pre both have an origin
   [[nodiscard]] bool same_way(const FetchTarget& other) const {
     return origin->is_same(*other.origin);
@@ -78,6 +82,11 @@ class FetchDriver {
   void blob_opened(SwarmId swarm);
   /// Relayed bytes left: a fetch whose chunks wait to be passed on may go on.
   void relay_moved();
+  /// @param names  learns where proven layers came from; must outlive all fetches
+  void name_storage_in(mirror::StorageNames& names) { storage_names_ = &names; }
+  void swarm_proven(SwarmId swarm, const content::Piece& blob);
+  /// The swarm starts over.
+  void chunks_discarded(SwarmId swarm);
   void swarm_closed(SwarmId swarm) { ways_.erase(swarm); }
   void stop();
   /// Upstream's bytes did not have their digest: said in the log.
@@ -90,6 +99,7 @@ class FetchDriver {
     std::deque<FetchTarget> targets;            ///< newest first
     FetchFailure failure;                       ///< of the last one that failed
     std::map<FetchId, OpenResponse> responses;  ///< by the fetch that left each open
+    mirror::Deliveries deliveries;
   };
   /// What upstream said of a client's URL a moment ago; nullopt: it may be tried.
   [[nodiscard]] std::optional<FetchFailure> denial_of(const FetchTarget& target);
@@ -114,6 +124,8 @@ class FetchDriver {
                                                  const mirror::UpstreamHead& head);
   [[nodiscard]] transfer::FetchEnd end_of_error(const Fetch& fetch,
                                                 const boost::system::error_code& error);
+  /// Notes which stored object the response is of.
+  void note_object(Fetch& fetch, const mirror::UpstreamHead& head) const;
   void report_answer(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const;
   void note(const FetchTarget& target, std::string what, std::string about, std::string remedy);
   boost::asio::awaitable<transfer::FetchEnd> transfer_body(std::shared_ptr<Fetch> fetch);
@@ -148,6 +160,7 @@ class FetchDriver {
   CoreInput input_;
   SegmentControl segments_{strand_, input_};
   FreshBytes fresh_;
+  mirror::StorageNames* storage_names_ = nullptr;
   FailureListener on_failure_ = [](SwarmId, const std::string&) {};
   ReadBatching batching_;
   ChunkBuffers buffers_;

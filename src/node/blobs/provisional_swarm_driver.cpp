@@ -21,6 +21,12 @@ std::unique_ptr<content::BlobReader> ProvisionalSwarm::open(
   if (!server) return std::make_unique<content::FixedReader>(server.error());
   blob_ = blob;
   if (origin_.empty()) origin_ = deps_.distributor.exchange().provisional_origin(*server);
+  // The finished swarm of an earlier owner would never tell this one a digest.
+  if (swarm_ == SwarmId{}) {
+    deps_.swarm.input([&](TimePoint now, transfer::Exchange& exchange) {
+      exchange.close_committed(now, transfer::SwarmKey{blob.digest, origin_}.tag());
+    });
+  }
   deps_.distributor.inventory().expect_kind(blob.digest, kind());
   const auto swarm =
       origin_.size() <= limits::origin_bytes_max ? deps_.join(blob, origin_) : std::nullopt;

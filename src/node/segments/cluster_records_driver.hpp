@@ -41,6 +41,9 @@ class ClusterRecords final : public content::RecordCache {
 
   [[nodiscard]] content::ClusterWrites& writes() override;
   [[nodiscard]] bool is_shared() override;
+  [[nodiscard]] bool contains(const Digest& name) override {
+    return packs_.index().find(directory_key(name)).has_value();
+  }
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,
            bool is_claimed) override;

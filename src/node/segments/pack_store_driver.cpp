@@ -55,11 +55,14 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
   const bool is_unread_upload = (record.is_unread || !record.confirmed) && !record.bytes.empty();
   const bool is_duplicate = record.source == content::Source::peer || is_unread_upload;
   if (unwritten_bytes_ >= unwritten_bytes_max) return index_.remove_record(key);
-  const std::string_view name = bucket_of_label(record.label);
+  const bool is_of_url = supply.place.protocol == content::Protocol::overlaybd;
+  const std::string_view name =
+      is_of_url ? std::string_view(record.label) : bucket_of_label(record.label);
   auto open = std::ranges::find_if(unwritten_, [&](const auto& entry) {
     const Unwritten& pack = entry.second;
     return !pack.is_closed && pack.head.is_duplicate == is_duplicate && pack.name == name &&
-           pack.has_bytes != record.bytes.empty();
+           pack.has_bytes != record.bytes.empty() &&
+           (!is_of_url || pack.supply.place == supply.place);
   });
   if (open == unwritten_.end()) {
     Unwritten fresh{std::string(name), supply, {Digest(), is_duplicate, false}, steady_now()};
@@ -85,7 +88,10 @@ void PackStore::begin_writing(PackIndex::PackId id) {
 
 boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   Unwritten& pack = unwritten_.at(id);
-  const auto kind = pack.listeners.empty() ? kind_of_pack(pack.head) : cache::CopyKind::ordinary;
+  // The ranges of a layer get room as the layer would.
+  const bool is_dataset = pack.supply.place.protocol != content::Protocol::overlaybd;
+  const auto kind =
+      is_dataset && pack.listeners.empty() ? kind_of_pack(pack.head) : cache::CopyKind::ordinary;
   auto writing = writes_.write(deps_.writers.create_of_kind(kind), pack.bytes, pack.supply);
   const auto piece = co_await std::move(writing);
   if (piece) {

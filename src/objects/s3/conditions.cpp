@@ -8,14 +8,6 @@ namespace {
 
 constexpr const char* amz_date_format = "%Y%m%dT%H%M%SZ";
 
-bool lists_etag(std::string_view list, std::string_view etag, bool accepts_weak) {
-  for (std::string_view item : split_list(list, ',')) {
-    if (accepts_weak && item.starts_with("W/")) item.remove_prefix(2);
-    if (item == "*" || unquote_etag(item) == unquote_etag(etag)) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 ConditionResult check_conditions(const Fields& headers, std::string_view etag,
@@ -37,11 +29,6 @@ ConditionResult check_conditions(const Fields& headers, std::string_view etag,
 }
 
 std::string quote_etag(std::string_view etag) { return std::string("\"").append(etag) + '"'; }
-
-std::string_view unquote_etag(std::string_view etag) {
-  if (etag.size() < 2 || !etag.starts_with('"') || !etag.ends_with('"')) return etag;
-  return etag.substr(1, etag.size() - 2);
-}
 
 std::string amz_date(std::int64_t unix_seconds) {
   return format_date(unix_seconds, amz_date_format);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "http/date.hpp"
+#include "http/entity_tag.hpp"
 #include "objects/s3/s3_request.hpp"
 
 #include <cstdint>
@@ -23,7 +24,6 @@ enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
 
 /// An ETag as headers and documents show it.
 [[nodiscard]] std::string quote_etag(std::string_view etag);
-[[nodiscard]] std::string_view unquote_etag(std::string_view etag);
 
 /// "19941106T084937Z".
 [[nodiscard]] std::string amz_date(std::int64_t unix_seconds);

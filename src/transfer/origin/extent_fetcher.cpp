@@ -145,8 +145,8 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
   if (!upstream_.serves_ranges() || requests_.is_streaming()) return 0;
   if (window.does_reader_wait(now) && readers_.are_all_prefetch()) return 0;
-  return std::min(requests_.room(now),
-                  tuning().requests_max - std::min(open, tuning().requests_max));
+  const std::size_t most = std::min(tuning().requests_max, requests_max_);
+  return std::min(requests_.room(now), most - std::min(open, most));
 }
 
 bool ExtentFetcher::continue_responses(TimePoint now) {
@@ -374,7 +374,8 @@ std::uint32_t ExtentFetcher::part_chunks() const {
                         : chunks_in(requests_.window().part_bytes(readers_.missing_bytes())));
   // Stores charge for each request, and the segments of a read are fetched in parallel.
   if (blob_.is_provisional()) return layout.chunk_count();
-  if (requests_.uses_leases()) return requests_.pace().slice_chunks(layout.chunk_bytes());
+  if (requests_.uses_leases())
+    return requests_max_ == 1 ? 1 : requests_.pace().slice_chunks(layout.chunk_bytes());
   const std::uint64_t missing =
       (layout.chunk_count() - blob_.have().count()) * layout.chunk_bytes();
   return chunks_in(requests_.is_streaming() ? limits::extent_bytes

@@ -41,6 +41,8 @@ class ExtentFetcher {
   void feed(TimePoint now, ChunkRun chunks);
   /// Starts that fetch once the file is open. Due before any other request.
   void start_feed(TimePoint now);
+  /// With a limit of one, each request is also for a single chunk.
+  void limit_requests(std::size_t count) { requests_max_ = count; }
   /// Cancels fetches that began before the file was open and ask for chunks that it holds.
   void skip_resumed_chunks(TimePoint now);
   /// Cancels fetches that skipped a chunk which will not come from peers after all, because it was
@@ -111,6 +113,7 @@ class ExtentFetcher {
   OriginRequests& requests_;
 
   std::uint64_t shed_bytes_ = 0;
+  std::size_t requests_max_ = SIZE_MAX;
   bool distrusts_peers_ = false;  ///< they offer chunks of the claimed extents, but send nothing
   std::optional<ChunkRun> feed_;
 };

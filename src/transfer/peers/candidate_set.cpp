@@ -381,4 +381,12 @@ bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called
   return candidate.slow && !was_slow;
 }
 
+bool CandidateSet::is_holder_due_back(TimePoint now, Duration within) const {
+  return std::ranges::any_of(holders(), [&](const NodeId& node) {
+    const PeerCandidate& holder = *find(node);
+    return holder.failures == 0 && holder.retry_at > now && holder.retry_at <= now + within &&
+           !is_excluded(now, node);
+  });
+}
+
 }  // namespace waggle::transfer

@@ -177,6 +177,9 @@ class CandidateSet {
   /// Those within reach.
   [[nodiscard]] const std::set<NodeId>& holders() const { return holders_; }
   [[nodiscard]] bool has_holders() const { return !holders_.empty(); }
+  /// True if a healthy holder will be dialled again within that time, as after two dials have
+  /// crossed.
+  [[nodiscard]] bool is_holder_due_back(TimePoint now, Duration within) const;
   /// True if the candidate has rejected this node or is banned here.
   [[nodiscard]] bool is_excluded(TimePoint now, const NodeId& node) const {
     return candidates_.at(node).dead_end || bans_.is_banned(now, node);

@@ -3,9 +3,24 @@
 
 #include "transfer/precedence/precedence_tuning.hpp"
 
+#include <algorithm>
 #include <optional>
 
 namespace waggle::transfer {
+
+/// Leaves a prefetch half of the time in a cluster where some client always waits.
+class PauseBudget {
+ public:
+  /// True if a pause may last `more` longer. @param first  so much may pass in one piece
+  bool take(TimePoint now, Duration more, Duration first) {
+    if (more < Duration() || repaid_at_ >= now + first) return false;
+    repaid_at_ = std::max(repaid_at_, now) + 2 * more;
+    return true;
+  }
+
+ private:
+  TimePoint repaid_at_{};
+};
 
 class PauseTrial {
  public:

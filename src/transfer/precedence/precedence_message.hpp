@@ -23,4 +23,19 @@ struct PrecedenceMessage {
   [[nodiscard]] static Result<PrecedenceMessage> decode(ByteView payload);
 };
 
+/// Concerns all that the sender takes from origins.
+struct OriginNotice {
+  enum class Kind : std::uint8_t {
+    prefetching = 24,  ///< so the sender wants the other two
+    waiting = 25,      ///< clients wait for a download
+    missing = 26,      ///< a container waits for short reads
+  };
+  Kind kind = Kind::prefetching;
+  std::uint64_t rate = 0;  ///< at which the waiting clients get bytes, per second
+
+  [[nodiscard]] Bytes encode() const;
+  /// Fails for anything else.
+  [[nodiscard]] static Result<OriginNotice> decode(ByteView payload);
+};
+
 }  // namespace waggle::transfer

@@ -5,10 +5,13 @@
 
 namespace waggle::transfer {
 
-void PrefetchPause::tick(TimePoint now) {
+void PrefetchPause::tick(TimePoint now, bool is_fetching) {
   if (readers_.empty() || blob_.is_proven()) return;
   if (readers_.are_all_prefetch()) {
-    if (!downlink_.update_pause(now) && !uplink_.is_pausing(now)) return;
+    if (is_fetching) origin_link_.prefetches(now);
+    if (!downlink_.update_pause(now) && !uplink_.is_pausing(now) &&
+        !origin_link_.pauses(now, is_fetching))
+      return;
     paused_until_ = now + tuning_.notice_time;
     return tell_wanters(PrecedenceMessage::Kind::yield);
   }
@@ -18,6 +21,7 @@ void PrefetchPause::tick(TimePoint now) {
   const Duration left = progress_.time_for(readers_.missing_bytes());
   if (left > Duration() && left < 2 * tuning_.notice_time) return;
   downlink_.reader_waits(now);
+  if (is_fetching) origin_link_.reader_waits(now);
   for (const auto& [node, peer] : peers_.all()) {
     if (peer.all && downloads_.active_of(peer.session) > 0)
       out_.emit(
@@ -29,8 +33,7 @@ void PrefetchPause::handle(TimePoint now, PrecedenceMessage::Kind kind) {
   const TimePoint until = now + tuning_.notice_time;
   if (kind == PrecedenceMessage::Kind::need) {
     needed_until_ = until;
-  } else if (repaid_at_ < now + tuning_.pause_max) {
-    repaid_at_ = std::max(repaid_at_, now) + 2 * (until - std::max(now, paused_until_));
+  } else if (budget_.take(now, until - std::max(now, paused_until_), tuning_.pause_max)) {
     paused_until_ = until;
   }
 }

@@ -3,6 +3,7 @@
 
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
+#include "transfer/precedence/origin_link.hpp"
 #include "transfer/precedence/precedence_message.hpp"
 #include "transfer/precedence/uplink.hpp"
 #include "transfer/pull/downloads.hpp"
@@ -16,7 +17,7 @@ class PrefetchPause {
   /// All must outlive the object.
   PrefetchPause(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
                 const PeerSet& peers, const Downloads& downloads, const TransferProgress& progress,
-                Downlink& downlink, const Uplink& uplink, OutputQueue& out,
+                Downlink& downlink, const Uplink& uplink, OriginLink& origin_link, OutputQueue& out,
                 const PrecedenceTuning& tuning)
       : blob_(blob),
         readers_(readers),
@@ -26,10 +27,12 @@ class PrefetchPause {
         progress_(progress),
         downlink_(downlink),
         uplink_(uplink),
+        origin_link_(origin_link),
         out_(out),
         tuning_(tuning) {}
 
-  void tick(TimePoint now);
+  /// @param is_fetching  the swarm has a request open at the origin
+  void tick(TimePoint now, bool is_fetching = false);
   /// A YIELD or a NEED.
   void handle(TimePoint now, PrecedenceMessage::Kind kind);
   [[nodiscard]] bool is_paused(TimePoint now) const {
@@ -47,12 +50,11 @@ class PrefetchPause {
   const TransferProgress& progress_;
   Downlink& downlink_;
   const Uplink& uplink_;
+  OriginLink& origin_link_;
   OutputQueue& out_;
   const PrecedenceTuning& tuning_;
   TimePoint paused_until_{}, needed_until_{};
-  /// Each pause for another node moves this on by twice its length. With a bound on that, a
-  /// cluster in which some client always waits leaves half of the time to the prefetch.
-  TimePoint repaid_at_{};
+  PauseBudget budget_;  ///< of the pauses for other nodes
 };
 
 }  // namespace waggle::transfer

@@ -53,7 +53,10 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
     asked_.add(0, end);
     needs_proof_ = true;
   }
-  if (end == 0 || eager_run >= tuning().sequential_bytes) want_all();
+  if (end == 0 || (eager_run >= tuning().sequential_bytes && !have_container_)) want_all();
+  are_scanning_ = have_container_ && run >= std::max(tuning().scan_bytes, end / 2);
+  const std::uint64_t eager_bytes = have_container_ ? std::min(eager_run, tuning().sequential_bytes)
+                                                    : tuning().read_ahead_factor * eager_run;
   const std::uint64_t ahead = run / ReadRuns::ahead_one_in;
   SwarmReader& added = readers_[id];
   added = {.offset = offset,
@@ -61,7 +64,7 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
            .verified_since = now,
            .lazy = lazy,
            .patience = patience_,
-           .end = end + tuning().read_ahead_factor * eager_run,
+           .end = end + eager_bytes,
            .ahead_end =
                read_ahead_ == ReadAhead::frugal ? ReadRuns::ahead_end(end, ahead, ahead / 2) : 0};
   want_range(added);
@@ -299,6 +302,13 @@ void ReaderSet::set_prefetch(ReaderId id, bool is_prefetch) {
 bool ReaderSet::are_all_prefetch() const {
   return !readers_.empty() &&
          std::ranges::all_of(readers_, [](const auto& entry) { return entry.second.is_prefetch; });
+}
+
+bool ReaderSet::has_range_of(const SwarmReader& reader) const {
+  const auto first = next_chunk(reader);
+  if (!first) return blob_.size().has_value();
+  const auto missing = blob_.have().find(false, to_value(*first));
+  return !missing || *missing * blob_.layout().chunk_bytes() >= reader.end;
 }
 
 bool ReaderSet::has_lazy() const {

@@ -68,6 +68,8 @@ class ReaderSet {
     if (has_continued_ && read_ahead_ != ReadAhead::eager) want_all();
   }
   void set_read_ahead(ReadAhead mode) { read_ahead_ = mode; }
+  /// See Exchange::mark_container.
+  void mark_container() { have_container_ = true; }
   /// See Exchange::mark_continued.
   void mark_continued() { follows_segment_ = true; }
   void set_ahead(TimePoint now, ReaderId id, bool is_ahead);
@@ -102,6 +104,11 @@ class ReaderSet {
   /// True if they are all here.
   [[nodiscard]] bool has_transient_window() const;
   [[nodiscard]] bool has_lazy() const;
+  [[nodiscard]] bool have_container() const { return have_container_; }
+  /// True if the container's latest range was part of a scan of the layer.
+  [[nodiscard]] bool are_scanning() const { return are_scanning_; }
+  /// True if nothing that the sparse reader wants is missing.
+  [[nodiscard]] bool has_range_of(const SwarmReader& reader) const;
   /// True if some reader's next chunk is missing.
   [[nodiscard]] bool is_any_blocked() const;
   /// What the readers still need, in whole chunks. @pre the size is known
@@ -164,6 +171,8 @@ class ReaderSet {
   std::uint64_t asked_end_ = 0;
   bool has_continued_ = false;  ///< a range has begun where another ended
   bool follows_segment_ = false;
+  bool have_container_ = false;
+  bool are_scanning_ = false;
   bool is_crowd_in_order_ = false;
   bool accepts_all_ = false;  ///< in a crowd, until the readers pause
   bool has_ranges_ = false;

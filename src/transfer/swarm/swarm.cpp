@@ -18,15 +18,6 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
   return now + random_delay(prng, period) + Duration(1);
 }
 
-// When two dials cross, a healthy holder has no session for a moment.
-bool is_holder_due_back(TimePoint now, const CandidateSet& candidates, Duration within) {
-  return std::ranges::any_of(candidates.holders(), [&](const NodeId& node) {
-    const PeerCandidate& holder = *candidates.find(node);
-    return holder.failures == 0 && holder.retry_at > now && holder.retry_at <= now + within &&
-           !candidates.is_excluded(now, node);
-  });
-}
-
 bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have().all(); }
 
 }  // namespace
@@ -34,7 +25,6 @@ bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have(
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     : node_(context.node),
       tuning_(context.node.tuning().timers),
-      prefetch_bytes_(context.node.config().extents_ahead_max * limits::extent_bytes),
       bans_(context.bans),
       downlink_(context.downlink),
       waves_(context.waves),
@@ -71,16 +61,15 @@ void Swarm::hint_size(TimePoint now, std::uint64_t size) {
 
 void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy,
                        std::uint64_t end, bool is_ahead) {
-  state_.readers.remove(prefetch_reader);
+  if (std::exchange(next_range_by_, std::nullopt)) state_.readers.remove(prefetch_reader);
   paused_at_.reset();
-  next_range_by_.reset();
-  if (prefetches_ && ++sparse_reads_ > tuning_.prefetch_after_reads) end = 0;
   const bool is_first = state_.readers.empty();
   if (lazy) origin_.requests.note_lazy_reader(state_.readers.read_ahead() != ReadAhead::eager);
   // Without leases only a random delay keeps nodes from fetching the same chunk at once.
   const bool has_rivals = lazy && !origin_.requests.are_leases_effective();
   state_.readers.add(now, reader, offset, lazy, has_rivals ? state_.peers.all().size() : 0, end);
   if (is_ahead) state_.readers.set_ahead(now, reader, true);
+  if (reader != prefetch_reader) state_.prefetch.reader_added(now, reader);
   close_at_.reset();
   if (is_first) {
     state_.progress.restart(now);
@@ -107,6 +96,7 @@ void Swarm::move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
 void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   const auto removed = state_.readers.remove(reader);
   if (!removed) return;
+  if (reader != prefetch_reader) state_.prefetch.reader_removed(now, reader);
   state_.work.claims_changed();
   if (!state_.readers.empty()) return;
   if (is_transient(blob().key())) return close(now);
@@ -126,20 +116,26 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   if (state_.progress.is_under_way() || is_fully_received(blob()) || removed->lazy ||
       awaits_next_range) {
     close_at_ = now + linger();
-    if ((prefetches_ || state_.readers.are_sparse()) && reader != prefetch_reader)
-      paused_at_ = now + tuning_.prefetch_after;
+    if (state_.readers.are_sparse()) paused_at_ = now + tuning_.read_ahead_time;
   } else {
     close(now);
   }
 }
 
-void Swarm::readers_paused(TimePoint now) {
-  paused_at_.reset();
-  state_.readers.drop_past_ranges();
-  if (!prefetches_ || !blob().is_file_open() || blob().is_proven() || state_.upstream.is_denied())
-    return;
-  prefetch_until_bytes_ = blob().have_bytes() + prefetch_bytes_;
-  add_reader(now, prefetch_reader, 0, true);
+void Swarm::update_prefetch(TimePoint now) {
+  using State = LayerPrefetch::State;
+  const State state = state_.prefetch.update(now);
+  if (state == State::off || state == State::waiting) {
+    remove_reader(now, prefetch_reader);
+  } else if (!state_.readers.all().contains(prefetch_reader)) {
+    add_reader(now, prefetch_reader, 0, true);
+  }
+  state_.readers.set_prefetch(prefetch_reader, state == State::background);
+  origin_.extents.limit_requests(state == State::background ? state_.prefetch.requests_max(now)
+                                                            : SIZE_MAX);
+  if (state != State::waiting) return;
+  if (!prefetch_at_) prefetch_at_ = now + tuning_.tick_period;
+  if (close_at_) close_at_ = now + linger();
 }
 
 void Swarm::retry_upstream(TimePoint now) {
@@ -358,7 +354,7 @@ void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
   const bool is_not_found = control_.fetch_handler.on_end(now, fetch, end);
   const bool has_new_holders = widen_reach(now) && state_.candidates.has_holders();
   if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer() &&
-      !is_holder_due_back(now, state_.candidates, node_.tuning().peers.reconnect_after))
+      !state_.candidates.is_holder_due_back(now, node_.tuning().peers.reconnect_after))
     control_.lifecycle.fail(now, SwarmError::not_found);
   if (end.kind == FetchEnd::Kind::failed && control_.failures.is_segment_failing())
     control_.lifecycle.fail(now, SwarmError::unreachable);
@@ -370,7 +366,11 @@ void Swarm::handle_timeout(TimePoint now) {
   };
   if (is_due(pull_.haves.deadline())) pull_.haves.flush(now);
   if (is_due(proof_.prover.deadline())) control_.proofs.advance(now);
-  if (is_due(paused_at_)) readers_paused(now);
+  if (is_due(prefetch_at_)) prefetch_at_.reset();
+  if (is_due(paused_at_)) {
+    paused_at_.reset();
+    state_.readers.drop_past_ranges();
+  }
   if (is_due(close_at_) && state_.readers.empty()) {
     if (idle_until() && is_finished() == blob().is_committed()) return close(now);
     close_at_ = now + linger();  // for the proof, the commit or a peer
@@ -386,7 +386,7 @@ void Swarm::handle_timeout(TimePoint now) {
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
   const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
-                             earliest(close_at_, paused_at_));
+                             earliest(close_at_, earliest(paused_at_, prefetch_at_)));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 
@@ -416,7 +416,7 @@ void Swarm::tick(TimePoint now) {
   state_.work.sources_changed();
   origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
-  state_.pause.tick(now);
+  state_.pause.tick(now, state_.fetches.is_fetching());
   if (state_.pause.is_paused(now)) {  // the silence is nobody's failure
     state_.progress.restart(now);
     for (const auto& [id, reader] : state_.readers.all()) state_.readers.restart_wait(now, id);
@@ -459,10 +459,7 @@ void Swarm::advance(TimePoint now) {
     remove_reader(now, prefetch_reader);
     if (blob().is_ended()) return;
   }
-  if (prefetches_ && !next_range_by_ &&
-      (blob().is_proven() || state_.upstream.is_denied() ||
-       blob().have_bytes() >= prefetch_until_bytes_))
-    remove_reader(now, prefetch_reader);
+  if (state_.readers.have_container() && !next_range_by_) update_prefetch(now);
   // After a digest mismatch the origin may be what is wrong, and the holders have proven their
   // copy.
   if (blob().is_recovering()) relay_.sources.set_holders_slow(false);
@@ -573,6 +570,19 @@ void Swarm::report(TimePoint now, NodeActivity& activity) const {
       (state_.candidates.is_following() ||
        !relay_.timer.saw_stripe_within(now, now - blob().began())))
     state_.suppliers.report_pulled_segment(activity);
+}
+
+bool Swarm::is_chunk_near(TimePoint now, ChunkIndex chunk) const {
+  if (!blob().is_file_open() || !blob().contains(chunk)) return false;
+  const auto brings_it = [index = to_value(chunk)](const auto& entry) {
+    const SwarmFetch& fetch = entry.second;
+    return !fetch.canceled && index >= fetch.next &&
+           index < (fetch.is_leased ? fetch.end : fetch.next + 1);
+  };
+  return blob().has(chunk) || state_.upstream.lacks_ranges() ||
+         relay_.sources.any_peer_has(now, chunk) ||
+         origin_.requests.is_fetched_elsewhere(now, to_value(chunk)) ||
+         std::ranges::any_of(state_.fetches.all(), brings_it);
 }
 
 SwarmStatus Swarm::status() const {

@@ -32,7 +32,7 @@ class Swarm {
   void set_ahead(TimePoint now, ReaderId reader, bool is_ahead) {
     state_.readers.set_ahead(now, reader, is_ahead);
   }
-  void prefetch_when_idle() { prefetches_ = true; }
+  void mark_container() { state_.readers.mark_container(); }
   void set_prefetch(ReaderId reader, bool is_prefetch) {
     state_.readers.set_prefetch(reader, is_prefetch);
   }
@@ -112,6 +112,8 @@ class Swarm {
   [[nodiscard]] bool is_finished() const;
   /// Set if a client has waited for so long that the swarm goes before the others.
   [[nodiscard]] std::optional<TimePoint> starving_since(TimePoint now) const;
+  /// See Exchange::is_chunk_near.
+  [[nodiscard]] bool is_chunk_near(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] SwarmStatus status() const;
   void report(TimePoint now, NodeActivity& activity) const;
   void check_invariants() const;
@@ -123,8 +125,8 @@ class Swarm {
   void count_peer(TimePoint now, const SwarmPeer* peer);
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
-  /// No sparse reader has come for a while.
-  void readers_paused(TimePoint now);
+  /// Adds or removes the prefetch_reader of a container's layer.
+  void update_prefetch(TimePoint now);
   void advance(TimePoint now);
   [[nodiscard]] Duration linger() const;
   void start_transfers(TimePoint now);
@@ -136,7 +138,6 @@ class Swarm {
 
   const LocalNode& node_;
   const SwarmTuning::Timers& tuning_;
-  const std::uint64_t prefetch_bytes_;
   const PeerBans& bans_;
   const Downlink& downlink_;
   WaveKeeper& waves_;
@@ -147,13 +148,11 @@ class Swarm {
   bool reports_link_ = false;  ///< its WANT counts the bytes of all swarms
   const std::uint64_t link_bytes_before_ = waves_.received_bytes();
   std::optional<TimePoint> close_at_;
-  bool prefetches_ = false;
-  std::uint32_t sparse_reads_ = 0;
-  std::optional<TimePoint> paused_at_;  ///< when readers_paused() is due
+  std::optional<TimePoint> paused_at_;    ///< when the sparse readers count as gone
+  std::optional<TimePoint> prefetch_at_;  ///< when a waiting prefetch is considered again
   /// Until then prefetch_reader stands in for a client that is between two ranges.
   std::optional<TimePoint> next_range_by_;
   bool expects_ranges_ = false;
-  std::uint64_t prefetch_until_bytes_ = 0;  ///< it ends when so much of the blob is here
   StateLayer state_;
   ProofLayer proof_;
   RelayLayer relay_;

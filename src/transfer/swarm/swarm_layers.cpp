@@ -19,7 +19,9 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
       progress(context.node, blob, readers, fetches, assembler, now),
       relays(context.node, blob, assembler, context.out, context.prng),
       pause(blob, readers, candidates, peers, assembler.downloads(), progress, context.downlink,
-            context.uplink, context.out, context.node.config().tuning.precedence),
+            context.uplink, context.origin_link, context.out,
+            context.node.config().tuning.precedence),
+      prefetch(context.node, blob, readers, candidates, upstream, context.origin_link),
       suppliers(blob, candidates, peers, progress, context.waves) {}
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)

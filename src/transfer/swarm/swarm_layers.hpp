@@ -25,6 +25,7 @@
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/peers/peer_tracker.hpp"
 #include "transfer/peers/range_announcer.hpp"
+#include "transfer/precedence/layer_prefetch.hpp"
 #include "transfer/precedence/prefetch_pause.hpp"
 #include "transfer/pull/block_gatherer.hpp"
 #include "transfer/pull/block_requests.hpp"
@@ -80,6 +81,7 @@ struct StateLayer {
   TransferProgress progress;
   RelayTable relays;
   PrefetchPause pause;
+  LayerPrefetch prefetch;
   SupplierChoice suppliers;
 };
 

@@ -30,10 +30,8 @@ struct SwarmTuning {
     Duration range_gap_max = std::chrono::seconds(10);
     /// A transient swarm gives up when its holders have failed and its reader has waited this long.
     Duration transient_patience = std::chrono::seconds(1);
-    /// After so long without a sparse reader, reading ahead ends, or prefetching begins.
-    Duration prefetch_after = std::chrono::milliseconds(500);
-    /// After so many reads it saves more requests than it costs, and goes on beside the readers.
-    std::uint32_t prefetch_after_reads = 32;
+    /// After so long without a sparse reader, reading ahead ends.
+    Duration read_ahead_time = std::chrono::milliseconds(500);
   } timers{};
 
   /// TransferProgress. The beat is the unit of the relay's and the puller's waits: the time in
@@ -88,6 +86,9 @@ struct SwarmTuning {
     std::uint64_t sequential_bytes = 8 * limits::MiB;
     /// Until then, so many times what they have continued is fetched ahead of them.
     std::uint64_t read_ahead_factor = 8;
+    /// A container's run ends with its file, so only its own length is fetched ahead. It is a scan
+    /// of the layer from this length on, if it covers half of all that lies before its end.
+    std::uint64_t scan_bytes = 2 * limits::MiB;
     /// How far ahead chunks are wanted while all nodes read in order. The relay needs that many
     /// under way.
     std::uint64_t crowd_window_bytes = 8 * limits::MiB;

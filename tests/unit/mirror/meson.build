@@ -24,5 +24,6 @@ unit_programs += {'mirror_driver': {'sources': files(
   'oci/oci_origin_driver_test.cpp',
   'oci/tag_resolver_driver_test.cpp',
   'overlaybd/blobs_driver_test.cpp',
+  'overlaybd/storage_names_test.cpp',
   'overlaybd/url_origin_driver_test.cpp',
 ), 'dependencies': [handlers_dep, loopback_dep]}}

@@ -147,12 +147,13 @@ SwarmId Net::pull(std::size_t n, const Blob& blob) {
   return *swarm;
 }
 
-SwarmId Net::read_at(std::size_t n, const Blob& blob, std::uint64_t offset) {
+SwarmId Net::read_at(std::size_t n, const Blob& blob, std::uint64_t offset, std::uint64_t end) {
   Node& node = *nodes_[n];
   const auto swarm = node.exchange->open(now_, blob.key);
   REQUIRE(swarm);
   node.readers[blob.key.digest] = ReaderId{to_value(*swarm)};
-  node.exchange->add_reader(now_, *swarm, node.readers[blob.key.digest], offset, true);
+  if (end > 0) node.exchange->mark_container(*swarm);
+  node.exchange->add_reader(now_, *swarm, node.readers[blob.key.digest], offset, true, end);
   pump(node);
   return *swarm;
 }

@@ -87,7 +87,8 @@ class Net {
   /// Opens the blob on node `n` with a reader that consumes in order; its result is asked below.
   SwarmId pull(std::size_t n, const Blob& blob);
   /// Opens the blob with a lazy reader that waits for the chunk at `offset`.
-  SwarmId read_at(std::size_t n, const Blob& blob, std::uint64_t offset);
+  /// @param end  not 0: the reader is a container's, and its range ends there
+  SwarmId read_at(std::size_t n, const Blob& blob, std::uint64_t offset, std::uint64_t end = 0);
   /// Node `n` has a new way to upstream.
   void retry_upstream(std::size_t n, const Blob& blob);
   void stop_reading(std::size_t n, const Blob& blob);

@@ -53,6 +53,7 @@ unit_programs += {'transfer': {'sources': files(
   'session/session_table_test.cpp',
   'session/session_wire_test.cpp',
   'swarm/large_swarm_test.cpp',
+  'precedence/container_start_test.cpp',
   'precedence/precedence_test.cpp',
   'swarm/provisional_test.cpp',
   'swarm/swarm_commit_test.cpp',

@@ -145,8 +145,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     for (const auto& [key, object] : pinned_->all()) {
       const std::string path =
           key.size() > folder_size ? key.substr(folder_size) : request_.objects.file_name();
-      objects_.push_back(
-          {key, path, object.size, std::string(mirror::s3::unquote_etag(object.etag))});
+      objects_.push_back({key, path, object.size, std::string(mirror::unquote_etag(object.etag))});
     }
     co_await begin_fetching();
   }
@@ -345,7 +344,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     reading->object = std::get<mirror::s3::OpenObject>(std::move(opened));
     progress_->correct_size(std::exchange(object->size, reading->object.size),
                             reading->object.size);
-    object->etag = mirror::s3::unquote_etag(reading->object.etag);
+    object->etag = mirror::unquote_etag(reading->object.etag);
     reading->file = {object->path, object->size, hash_of(object->key, reading->object.etag)};
     co_return "";
   }

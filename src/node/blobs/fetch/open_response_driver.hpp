@@ -13,6 +13,7 @@ struct OpenResponse {
   mirror::ByteRange unread;
   std::uint64_t blob_size = 0;
   bool logged_in = false;
+  std::string object{};  ///< see mirror::StorageNames::key_of()
 
   [[nodiscard]] bool continues_with(const mirror::ByteRange& range) const {
     return request && range.first >= unread.first &&

@@ -107,6 +107,12 @@ std::unique_ptr<mirror::UpstreamRequest> SegmentControl::govern(
   return std::make_unique<Request>(*this, std::move(purpose), std::move(request));
 }
 
+void SegmentControl::container_misses(bool uses_origin, std::optional<Duration> took) {
+  shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
+    exchange.container_misses(now, uses_origin, took);
+  });
+}
+
 void SegmentControl::start(FetchId id) {
   const auto found = shared_->requests.find(id);
   if (found != shared_->requests.end()) found->second->wake();

@@ -75,6 +75,7 @@ for name, style in STYLES.items():
         image.start(nodes[0], reads)
         cold = image.fetched_bytes()
         expect_at_most(cold, block_bytes(reads), "bytes for the first node")
+        expect(image.storage.connections < len(reads), "each read took a new connection")
         outlast_url_check()
         image.start(nodes[1], reads)
         expect_equal(image.fetched_bytes() - cold, 0, "bytes for the second node")
@@ -97,13 +98,52 @@ def _(context):
     expect_at_most(image.fetched_bytes(), 2 * MIB + BLOCK, "bytes for reading 1 MiB")
 
 
+def wait_complete(node, image):
+    wait_for(lambda: (node.api(f"blobs/{image.digest}") or {}).get("complete"), 60, f"{node.name} has the layer")
+
+
 @case("a layer with a digest is completed after the start")
 def _(context):
     image = StreamedImage(context, 24 * MIB, has_digest=True)
     [node] = image.cluster(1).nodes
     image.start(node, image.scattered_reads())
-    wait_for(lambda: (node.api(f"blobs/{image.digest}") or {}).get("complete"), 60, "the layer is complete")
+    wait_complete(node, image)
     expect_at_most(image.fetched_bytes(), 1.1 * len(image.body), "bytes for the layer")
+
+
+@case("misses in a layer with large chunks fetch blocks, which the prefetch does not fetch again")
+def _(context):
+    image = StreamedImage(context, 64 * MIB, has_digest=True)
+    nodes, reads = image.cluster(2).nodes, image.scattered_reads(24)
+    for number, node in enumerate(nodes):
+        image.start(node, reads[number::2])
+    offset = reads[0][0] // BLOCK * BLOCK
+    asked = [request.headers["range"] for request in list(image.storage.requests)]
+    expect(f"bytes={offset}-{offset + BLOCK - 1}" in asked, f"the first miss is not among {asked[:3]}")
+    for node in nodes:
+        wait_complete(node, image)
+    expect_at_most(image.fetched_bytes(), len(image.body) + block_bytes(reads[::2]), "bytes for the layer")
+
+
+@case("a wrong block is no longer served once the layer's digest has shown it")
+def _(context):
+    image = StreamedImage(context, 64 * MIB, has_digest=True)
+    [node], reads = image.cluster(1).nodes, image.scattered_reads()
+    offset, spoiled = reads[0][0] // BLOCK * BLOCK, []
+
+    def spoil_once(request, proceed):
+        response = proceed(request)
+        if request.headers["range"] == f"bytes={offset}-{offset + BLOCK - 1}" and not spoiled:
+            spoiled.append(request)
+            response.body = bytes(BLOCK)
+        return response
+
+    image.storage.filters.append(spoil_once)
+    layer = overlaybd.Layer(image.registry.endpoint + image.path, node.mirror + "/blobs", patience=20)
+    expect_equal(bytes(layer.read(8, offset)), bytes(8), "what the storage has sent")
+    image.expect_reads(layer, reads[1:])
+    wait_complete(node, image)
+    image.expect_reads(layer, reads)
 
 
 def prefixed_url(image, node):

@@ -160,3 +160,14 @@ def _(context):
     expect_equal(image.ask(node, image.signed_url(), **condition).status, 412, "the old ETag")
     for value in ('"2"', "*"):
         image.expect_served(node, image.signed_url(), f"If-Match: {value}", **{"If-Match": value})
+
+
+@case("warm keeps a version that was fetched a moment ago, although another one has taken its segment's name")
+def _(context):
+    image = StreamedImage(context, 2 * MIB)
+    [node] = image.cluster(1).nodes
+    first = image.body, image.etag
+    for version in (first, (os.urandom(2 * MIB), '"2"'), first):
+        image.body, image.etag = version
+        done = node.waggle("warm", image.signed_url())
+        expect_equal(done.returncode, 0, f"warm of version {image.etag}: {done.stderr}")

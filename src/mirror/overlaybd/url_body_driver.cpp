@@ -1,0 +1,45 @@
+// The layer is read by name, like a segment, because the URL itself has delivered these bytes.
+#include "mirror/overlaybd/url_body_driver.hpp"
+
+#include <utility>
+
+namespace waggle::mirror {
+
+UrlBody::UrlBody(const boost::asio::any_io_executor& executor, SharedObjects& shared,
+                 SourcedVersion object, const ByteRange& range, const std::optional<Digest>& layer,
+                 Duration patience)
+    : shared_(shared), object_(std::move(object)), patience_(patience) {
+  content::BlobStore& store = shared.store();
+  if (!layer || !store.is_available(*layer)) return;
+  const auto copy = store.known(*layer);
+  if (!copy || (copy->source != content::Source::local && store.paused())) return;
+  const content::ContentLabel& label = object_.source->label;
+  const std::uint64_t size = object_.known->version.size;
+  content::BlobRef blob = blob_of_holders(
+      *layer, size,
+      {.protocol = label.protocol, .name = label.name, .is_sparse = range.size() < size});
+  blob.policy.prefetches = blob.policy.sparse;
+  reader_ = std::make_unique<PieceReader>(executor, store, blob, range);
+}
+
+content::Async<BodyPart> UrlBody::next(ByteRange rest, content::Deadline) {
+  while (!is_canceled()) {
+    if (reader_) {
+      const auto part = co_await reader_->next(rest, std::chrono::steady_clock::now() + patience_);
+      // Bytes that were sent have failed their digest, so no other source may complete them.
+      const bool was_wrong = way_ == Way::layer && part.error() == MirrorError::changed;
+      if (part || was_wrong || way_ == Way::segments || is_canceled()) co_return part;
+    }
+    way_ = way_ == Way::layer ? Way::records : Way::segments;
+    reader_ = way_ == Way::records ? shared_.read_scattered(object_, rest)
+                                   : shared_.read(object_, rest, {});
+  }
+  co_return MirrorError::canceled;
+}
+
+void UrlBody::cancel() {
+  BlobReader::cancel();
+  if (reader_) reader_->cancel();
+}
+
+}  // namespace waggle::mirror

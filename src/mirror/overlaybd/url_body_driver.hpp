@@ -1,0 +1,38 @@
+// Reads a range of a URL without a digest from the first source that works: the cached layer that
+// the URL has delivered, range records, or segments.
+#pragma once
+
+#include "content/segments/shared_objects_driver.hpp"
+
+#include <memory>
+#include <optional>
+
+namespace waggle::mirror {
+
+/// Has the contract of SharedObjects::read().
+class UrlBody final : public content::BlobReader {
+ public:
+  /// @param object  its server has accepted the caller
+  /// @param layer  see StorageNames::find()
+  /// @param patience  for the next bytes of the first two sources
+  UrlBody(const boost::asio::any_io_executor& executor, SharedObjects& shared,
+          SourcedVersion object, const ByteRange& range, const std::optional<Digest>& layer,
+          Duration patience);
+
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{object_.known->version.size};
+  }
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline) override;
+  void cancel() override;
+
+ private:
+  enum class Way : std::uint8_t { layer, records, segments };
+
+  SharedObjects& shared_;
+  SourcedVersion object_;
+  Duration patience_;
+  Way way_ = Way::layer;
+  std::unique_ptr<content::BlobReader> reader_;  ///< null if that way does not suit
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,76 @@
+// Serves a container's reads of a layer with a digest from RangeRecords, where a chunk is too much
+// for a miss or the layer has no room. Design: docs/design/streaming.md.
+#pragma once
+
+#include "base/read_runs.hpp"
+#include "content/segments/range_records_driver.hpp"
+#include "content/shared_lookups.hpp"
+#include "node/distributor.hpp"
+#include "ops/metrics.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace waggle::node {
+
+/// All calls on the executor's thread.
+class LayerRanges {
+ public:
+  using Range = std::optional<mirror::RangeSpec>;
+
+  /// The references must outlive the object.
+  struct Deps {
+    mirror::RangeRecords& records;
+    Distributor& distributor;
+    content::SharedLookups& lookups;
+    ops::Metrics& metrics;
+    std::weak_ptr<content::ReadObserver> observer;
+  };
+  struct Choice {
+    std::optional<std::uint64_t> size;  ///< of the layer
+    bool uses_records = false;
+    bool needs_probe = false;
+    bool has_room = true;  ///< for the layer's swarm
+  };
+
+  LayerRanges(boost::asio::any_io_executor executor, Deps deps)
+      : executor_(std::move(executor)), deps_(std::move(deps)) {}
+
+  /// True for a container's short range. The next two need that.
+  [[nodiscard]] bool takes(const content::BlobRef& blob, const Range& range) const;
+  /// @param origin_id  of the swarm that would serve the read
+  [[nodiscard]] Choice choose(TimePoint now, const content::BlobRef& blob,
+                              const mirror::RangeSpec& range, const std::string& origin_id);
+  /// @param beside  may be null; it is not read, and lives as long as the result
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read(
+      const content::BlobRef& blob, const mirror::RangeSpec& range,
+      std::unique_ptr<content::BlobReader> beside);
+  /// Reads the first byte from the origin, as overlaybd does to open a layer, and notes the size.
+  [[nodiscard]] std::unique_ptr<content::BlobReader> probe(const content::BlobRef& blob);
+  /// See FetchTarget::splice.
+  [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
+      const content::BlobRef& blob, const mirror::ByteRange& chunks) const;
+  /// The layer is complete, or some of its bytes were wrong.
+  void remove(const Digest& digest);
+
+ private:
+  /// Beyond this the table starts over, and older records stay until they are evicted.
+  static constexpr std::size_t layers_max = 1024;
+  struct Layer {
+    ReadRuns runs;
+    std::optional<std::uint64_t> probed_size;
+  };
+
+  [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob) const;
+  /// Set once some node has fetched a record of the layer.
+  [[nodiscard]] std::optional<std::uint64_t> recorded_size(const std::string& name) const;
+  Layer& layer_of(const content::BlobRef& blob);
+
+  boost::asio::any_io_executor executor_;
+  Deps deps_;
+  std::map<std::pair<Digest, std::string>, Layer> layers_;  ///< by digest and RangeSource::name
+};
+
+}  // namespace waggle::node
