@@ -2,6 +2,7 @@
 // its bytes as they arrive.
 #include "content/segments/range_records_driver.hpp"
 
+#include "base/container_reads.hpp"
 #include "base/text.hpp"
 #include "content/segments/piece_reader_driver.hpp"
 #include "http/callback_gate_driver.hpp"
@@ -15,9 +16,12 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::uint64_t range_record_bytes = RangeRecords::record_bytes;
-constexpr std::uint64_t records_ahead_max = 16;
 /// With more loads under way, nothing is read ahead.
 constexpr std::size_t range_loads_max = 64;
+/// A request waits so long for the lookups of adjacent records. One of them may wait for a peer.
+constexpr Duration group_wait_max = std::chrono::milliseconds(3);
+/// A request without an answer is then sent a second time, as in a swarm.
+constexpr Duration range_hedge_after = std::chrono::seconds(3);
 constexpr Duration locate_time_max = std::chrono::milliseconds(50);
 
 std::uint64_t record_start(std::uint64_t offset) { return offset - offset % range_record_bytes; }
@@ -52,12 +56,18 @@ asio::awaitable<void> ask_if_held(content::RecordCache* cache, Digest name,
 }  // namespace
 
 struct RangeRecords::Load {
+  enum class State : std::uint8_t { looking, missing, taken };
+
   std::shared_ptr<const RangeSource> source;
   std::uint64_t offset = 0;
   Digest name;
   std::shared_ptr<const content::CachedRecord> record{};  ///< grows while it is fetched
   boost::system::error_code error{};
-  std::unique_ptr<content::BlobReader> upstream{};
+  State state = State::looking;
+  std::optional<TimePoint> missed_at{};  ///< unless this node had the record
+  content::RecordSearch search{};        ///< other nodes wait for its claim
+  std::shared_ptr<content::BlobReader> upstream{};
+  std::function<void()> cancel_opening{};
   std::vector<std::function<void(bool)>> watchers{};
 
   void wake_watchers() {
@@ -81,24 +91,15 @@ class RangeRecords::Reader final : public content::BlobReader {
   }
 
   content::Async<content::BlobInfo> open(content::Deadline deadline) override {
-    content::BlobInfo info;
-    for (const std::shared_ptr<Load>& load : loads_) {
-      while (!load->has_until(last_)) {
-        if (load->error) co_return load->error;
-        load->watchers.emplace_back(unless_canceled([this](bool) { wake(); }));
-        if (const auto error = co_await wait(deadline)) co_return error;
-      }
-      info = {content_size_in(*load->record), std::max(info.source, load->record->source)};
-      if (info.size != content_size_in(*loads_.front()->record)) co_return MirrorError::changed;
-    }
-    co_return info;
+    return await_load(loads_.front().get(), deadline);
   }
 
   content::Async<BodyPart> next(ByteRange rest, content::Deadline deadline) override {
-    const auto info = co_await open(deadline);
-    if (!info) co_return info.error();
     if (rest.first > rest.last) co_return BodyPart{};
-    served_ = loads_.at((rest.first - loads_.front()->offset) / record_bytes)->record;
+    Load* load = loads_.at((rest.first - loads_.front()->offset) / record_bytes).get();
+    const auto info = co_await await_load(load, deadline);
+    if (!info) co_return info.error();
+    served_ = load->record;
     const ByteView bytes = as_bytes(served_->bytes).subspan(rest.first - served_->offset);
     BodyPart part = BodyPart::of(bytes.first(std::min<std::uint64_t>(bytes.size(), rest.size())));
     part.source = served_->source;
@@ -109,7 +110,19 @@ class RangeRecords::Reader final : public content::BlobReader {
   }
 
  private:
+  content::Async<content::BlobInfo> await_load(Load* load, content::Deadline deadline) {
+    while (!load->has_until(last_)) {
+      if (load->error) co_return load->error;
+      load->watchers.emplace_back(unless_canceled([this](bool) { wake(); }));
+      if (const auto error = co_await wait(deadline)) co_return error;
+    }
+    const std::uint64_t size = content_size_in(*load->record);
+    if (std::exchange(size_, size).value_or(size) != size) co_return MirrorError::changed;
+    co_return content::BlobInfo{size, load->record->source};
+  }
+
   const Deps& deps_;
+  std::optional<std::uint64_t> size_;
   std::vector<std::shared_ptr<Load>> loads_;
   std::uint64_t last_;
   std::shared_ptr<const content::CachedRecord> served_;  ///< a failed load may replace its record
@@ -134,76 +147,123 @@ std::unique_ptr<content::BlobReader> RangeRecords::read(RangeSource source, cons
                                                         std::uint64_t ahead_end) {
   const auto shared = std::make_shared<const RangeSource>(std::move(source));
   const bool is_miss = !has(shared->name, range);
-  std::vector<std::shared_ptr<Load>> loads;
-  std::uint64_t at = record_start(range.first);
-  for (; at <= range.last; at += record_bytes) loads.push_back(load(shared, at));
-  const std::uint64_t ahead = std::min(run / 2 / record_bytes, records_ahead_max);
-  ahead_end = std::min(ahead_end, at + ahead * record_bytes);
+  Loads loads = load(shared, range);
+  std::uint64_t at = record_start(range.last) + record_bytes;
+  ahead_end = std::min(ahead_end, at + record_start(container_ahead_bytes(run)));
   for (; at < ahead_end && loads_.size() < range_loads_max; at += record_bytes) {
-    if (!has(shared->name, {at, at})) load(shared, at);
+    if (!has(shared->name, {at, at})) load(shared, {at, at});
   }
   return std::make_unique<Reader>(deps_, std::move(loads), range.last, is_miss);
 }
 
-std::shared_ptr<RangeRecords::Load> RangeRecords::load(
-    const std::shared_ptr<const RangeSource>& source, std::uint64_t offset) {
-  const Digest name = range_record_name(source->name, offset);
-  if (const auto running = loads_.find(name); running != loads_.end()) return running->second;
-  auto added = std::make_shared<Load>(Load{source, offset, name});
-  loads_[name] = added;
-  spawn(executor_, run(added));
-  return added;
+RangeRecords::Loads RangeRecords::load(const std::shared_ptr<const RangeSource>& source,
+                                       const ByteRange& range) {
+  Loads all, group;
+  for (std::uint64_t at = record_start(range.first); at <= range.last; at += record_bytes) {
+    const Digest name = range_record_name(source->name, at);
+    std::shared_ptr<Load>& running = loads_[name];
+    if (!running) running = group.emplace_back(std::make_shared<Load>(Load{source, at, name}));
+    all.push_back(running);
+  }
+  for (const std::shared_ptr<Load>& added : group) spawn(executor_, look_up(added, group));
+  return all;
 }
 
-asio::awaitable<void> RangeRecords::run(std::shared_ptr<Load> load) {
-  const RangeSource& source = *load->source;
-  const TimePoint began = steady_now();
-  const bool is_miss = !deps_.cache.contains(load->name);
-  if (is_miss) deps_.control.container_misses(false, std::nullopt);
-  content::RecordQuery query = range_query(source, load->offset, true);
-  content::RecordSearch search = co_await deps_.cache.find(std::move(query));
-  boost::system::error_code error;
-  if (!search.record) error = co_await fetch(load.get());
-  if (error && search.has_skipped_zones) {
-    search = {};  // a search would wait for the claim of an earlier one
-    query = range_query(source, load->offset, false);
-    search = co_await deps_.cache.find(std::move(query));
+asio::awaitable<void> RangeRecords::look_up(std::shared_ptr<Load> load, Loads group) {
+  if (!deps_.cache.contains(load->name)) {
+    load->missed_at = steady_now();
+    deps_.control.container_misses(false, std::nullopt);
   }
-  if (search.record) load->record = search.record;
-  if (search.record && search.record->source == content::Source::peer) {
-    const std::uint64_t bytes = search.record->bytes.size();
-    deps_.on_bytes(source.label.protocol, content::Source::peer, bytes);
-    if (const auto observer = deps_.observer.lock()) observer->peer_bytes(source.label, bytes);
+  content::RecordQuery query = range_query(*load->source, load->offset, true);
+  load->search = co_await deps_.cache.find(std::move(query));
+  load->state = load->search.record ? Load::State::taken : Load::State::missing;
+  if (load->search.record) finish(*load, {});
+  if (std::ranges::count(group, Load::State::looking, &Load::state) > 0)
+    co_await sleep_for(group_wait_max);
+  std::vector<Loads> spans;
+  for (const std::shared_ptr<Load>& member : group) {
+    if (member->state != Load::State::missing) continue;
+    member->state = Load::State::taken;
+    if (spans.empty() || spans.back().back()->offset + record_bytes != member->offset)
+      spans.emplace_back();
+    spans.back().push_back(member);
   }
-  if (is_miss) deps_.control.container_misses(!search.record, steady_now() - began);
-  load->error = error;
-  load->upstream.reset();
-  loads_.erase(load->name);
-  load->wake_watchers();
+  for (Loads& span : spans) spawn(executor_, fetch(std::move(span)));
 }
 
-asio::awaitable<boost::system::error_code> RangeRecords::fetch(Load* load) {
-  if (is_stopped_) co_return MirrorError::canceled;
-  const RangeSource& source = *load->source;
-  std::uint64_t end = std::min(load->offset + record_bytes, source.label.size.value_or(UINT64_MAX));
+asio::awaitable<void> RangeRecords::fetch(Loads span) {
+  Load* first = span.front().get();
+  const std::uint64_t end =
+      std::min(span.back()->offset + record_bytes, first->source->label.size.value_or(UINT64_MAX));
+  const ByteRange range{first->offset, end - 1};
   deps_.control.container_misses(true, std::nullopt);
-  load->upstream = source.fetch({load->offset, end - 1});
-  const auto info = co_await load->upstream->open(content::no_deadline);
+  const auto size = co_await open_upstream(first, range);
+  boost::system::error_code error = size.error();
+  for (const std::shared_ptr<Load>& load : span) load->upstream = first->upstream;
+  for (const std::shared_ptr<Load>& load : span) {
+    if (!error) error = co_await fill(load.get(), *size);
+    if (error && load->search.has_skipped_zones) {
+      load->search = {};  // a search would wait for the claim of an earlier one
+      content::RecordQuery query = range_query(*load->source, load->offset, false);
+      load->search = co_await deps_.cache.find(std::move(query));
+    }
+    finish(*load, error);
+  }
+}
+
+content::Async<std::uint64_t> RangeRecords::open_upstream(Load* first, ByteRange range) {
+  if (is_stopped_) co_return MirrorError::canceled;
+  const RangeSource& source = *first->source;
+  CallbackGate<content::BlobInfo> gate(executor_);
+  first->cancel_opening = gate.canceler();
+  std::vector<std::shared_ptr<content::BlobReader>> readers;
+  for (bool is_done = false; !is_done && readers.size() < 2;) {
+    const std::shared_ptr<content::BlobReader> reader = readers.emplace_back(source.fetch(range));
+    reader->start<content::BlobInfo>(
+        executor_, reader->open(content::no_deadline),
+        [first, weak = std::weak_ptr(reader), done = gate.callback()](const auto& info) {
+          if (!first->upstream) first->upstream = weak.lock();
+          done(info);
+        });
+    is_done = co_await gate.is_done_by(std::chrono::steady_clock::now() + range_hedge_after);
+  }
+  const auto info = co_await gate.wait(content::no_deadline);
   if (!info) co_return info.error();
   // Small content of unknown size may be a proxy's error page.
   if (source.label.size ? info->size != source.label.size : info->size < limits::single_chunk_below)
     co_return MirrorError::changed;
+  co_return info->size;
+}
+
+void RangeRecords::finish(Load& load, boost::system::error_code error) {
+  const content::ContentLabel& label = load.source->label;
+  const auto found = std::exchange(load.search, {}).record;
+  if (found) load.record = found;
+  if (found && found->source == content::Source::peer) {
+    deps_.on_bytes(label.protocol, content::Source::peer, found->bytes.size());
+    if (const auto observer = deps_.observer.lock())
+      observer->peer_bytes(label, found->bytes.size());
+  }
+  if (load.missed_at) deps_.control.container_misses(!found, steady_now() - *load.missed_at);
+  load.error = error;
+  load.upstream.reset();
+  load.wake_watchers();
+  loads_.erase(load.name);
+}
+
+asio::awaitable<boost::system::error_code> RangeRecords::fill(Load* load, std::uint64_t size) {
+  const RangeSource& source = *load->source;
   const auto record = std::make_shared<content::CachedRecord>();
   record->name = load->name;
   record->label = source.label.name;
   record->tags = {1, 1};  // it has no versions
-  record->description = std::to_string(info->size);
+  record->description = std::to_string(size);
   record->offset = load->offset;
   record->bytes.reserve(record_bytes);  // readers point into it
   record->confirmed = steady_now();
   record->source = content::Source::upstream;
   load->record = record;
-  end = std::min(end, info->size);
+  const std::uint64_t end = std::min(load->offset + record_bytes, size);
   for (std::uint64_t at = load->offset; at < end; at = load->offset + record->bytes.size()) {
     const ByteRange rest{at, end - 1};
     const auto part = co_await load->upstream->next(rest, content::no_deadline);
@@ -213,7 +273,7 @@ asio::awaitable<boost::system::error_code> RangeRecords::fetch(Load* load) {
     load->wake_watchers();
   }
   if (!record->bytes.empty()) deps_.cache.put(*record, source.supply, false);
-  if (source.on_fetched) source.on_fetched(info->size, record->bytes.size());
+  if (source.on_fetched) source.on_fetched(size, record->bytes.size());
   co_return boost::system::error_code();
 }
 
@@ -261,6 +321,7 @@ void RangeRecords::stop() {
   is_stopped_ = true;
   for (const auto& [name, load] : loads_) {
     if (load->upstream) load->upstream->cancel();
+    if (load->cancel_opening) load->cancel_opening();
   }
 }
 

@@ -34,8 +34,8 @@ class RangeRecords {
  public:
   /// What overlaybd itself fetches for a miss. All nodes must use the same.
   static constexpr std::uint64_t record_bytes = 256 * limits::KiB;
-  /// overlaybd's longest read.
-  static constexpr std::uint64_t read_bytes_max = limits::MiB;
+  /// A longer range is part of a download.
+  static constexpr std::uint64_t read_bytes_max = 4 * limits::MiB;
 
   /// The references must outlive the object.
   struct Deps {
@@ -53,9 +53,9 @@ class RangeRecords {
   [[nodiscard]] bool takes(const ByteRange& range) const;
   /// True if this node has all of the range, or is getting it. Does no I/O.
   [[nodiscard]] bool has(const std::string& name, const ByteRange& range) const;
-  /// The reader needs no open(), which waits for all of the range. It may fail because of another
+  /// The reader needs no open(). It may fail because of another
   /// caller's URL, so its owner should then try the server itself.
-  /// @param run  see ReadRuns::add(). Half of it is read ahead, up to the offset `ahead_end`.
+  /// @param run  see ReadRuns::add(). Nothing is read ahead beyond the offset `ahead_end`.
   [[nodiscard]] std::unique_ptr<content::BlobReader> read(RangeSource source,
                                                           const ByteRange& range, std::uint64_t run,
                                                           std::uint64_t ahead_end);
@@ -74,11 +74,18 @@ class RangeRecords {
   struct Load;
   class Reader;
 
-  /// The running load of that record, or a new one.
-  std::shared_ptr<Load> load(const std::shared_ptr<const RangeSource>& source,
-                             std::uint64_t offset);
-  boost::asio::awaitable<void> run(std::shared_ptr<Load> load);
-  boost::asio::awaitable<boost::system::error_code> fetch(Load* load);
+  using Loads = std::vector<std::shared_ptr<Load>>;
+
+  /// The loads of the range's records. The new ones form a group, which shares requests to the
+  /// server.
+  Loads load(const std::shared_ptr<const RangeSource>& source, const ByteRange& range);
+  boost::asio::awaitable<void> look_up(std::shared_ptr<Load> load, Loads group);
+  /// @param span  adjacent records that no node has
+  boost::asio::awaitable<void> fetch(Loads span);
+  /// Sets `first->upstream`, and returns the content's size.
+  content::Async<std::uint64_t> open_upstream(Load* first, ByteRange range);
+  boost::asio::awaitable<boost::system::error_code> fill(Load* load, std::uint64_t size);
+  void finish(Load& load, boost::system::error_code error);
 
   boost::asio::any_io_executor executor_;
   Deps deps_;

@@ -19,24 +19,42 @@ namespace asio = boost::asio;
 class StreamBody final : public content::BlobReader {
  public:
   StreamBody(const SourcedVersion& object, const ByteRange& range)
-      : size_(object.known->version.size), stream_(object, range) {
-    stream_.forbid_retries();
+      : size_(object.known->version.size), state_(std::make_shared<State>(State{{object, range}})) {
+    state_->stream.forbid_retries();
   }
+  ~StreamBody() override { state_->stream.cancel(); }
 
   content::Async<content::BlobInfo> open(content::Deadline) override {
-    co_return content::BlobInfo{size_, content::Source::upstream};
+    return read_first(state_, size_);
   }
-  content::Async<BodyPart> next(ByteRange, content::Deadline) override {
-    const auto count = co_await stream_.read(buffer_);
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline) override {
+    const auto room = MutableByteView(state_->buffer)
+                          .first(std::min<std::uint64_t>(state_->buffer.size(), rest.size()));
+    Result<std::size_t> count = std::exchange(state_->first_count, 0);
+    if (*count == 0) count = co_await state_->stream.read(room);
     if (!count) co_return count.error();
-    co_return BodyPart::of(ByteView(buffer_).first(*count));
+    co_return BodyPart::of(room.first(*count));
   }
-  void cancel() override { stream_.cancel(); }
+  void cancel() override { state_->stream.cancel(); }
 
  private:
+  /// Outlives a reader that is destroyed while it opens.
+  struct State {
+    RangeStream stream;
+    Bytes buffer = Bytes(32 * limits::KiB);  ///< small, because a read waits until it is full
+    std::size_t first_count = 0;
+  };
+
+  static content::Async<content::BlobInfo> read_first(std::shared_ptr<State> state,
+                                                      std::uint64_t size) {
+    const auto count = co_await state->stream.read(state->buffer);
+    if (!count) co_return count.error();
+    state->first_count = *count;
+    co_return content::BlobInfo{size, content::Source::upstream};
+  }
+
   std::uint64_t size_;
-  RangeStream stream_;
-  Bytes buffer_ = Bytes(32 * limits::KiB);  ///< small, because a read waits until it is full
+  std::shared_ptr<State> state_;
 };
 
 class PiecesBody final : public content::BlobReader {
@@ -228,11 +246,10 @@ std::unique_ptr<content::BlobReader> SharedObjects::read_scattered(const Sourced
   if (!is_kept(object) || !ranges_.takes(range) || range.size() == version.size) return nullptr;
   const std::uint64_t run = object.known->pattern.add(range, version.size).run;
   // A scan turns to segments at a border, so that it fetches nothing twice.
-  const bool is_scan = run + RangeRecords::read_bytes_max >
-                       segment_bytes + range.last - version.segment(index).first;
-  const bool saves_requests = run > RangeRecords::record_bytes && source.has_quota();
+  const bool is_scan =
+      run + ReadPattern::small_bytes > segment_bytes + range.last - version.segment(index).first;
   const bool prefers_segment =
-      is_scan || saves_requests || fetches_.running(object, index) || fetches_.held(object, index);
+      is_scan || fetches_.running(object, index) || fetches_.held(object, index);
   if (prefers_segment && !ranges_.has(object.name(), range)) return nullptr;
   RangeSource ranges{object.name(), source.label, source.supply, [object](const ByteRange& part) {
                        return std::make_unique<StreamBody>(object, part);

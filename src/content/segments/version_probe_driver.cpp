@@ -3,7 +3,6 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
-#include "content/segments/range_records_driver.hpp"
 #include "http/date.hpp"
 #include "http/error.hpp"
 
@@ -86,7 +85,7 @@ std::optional<VersionProbe::Opening> VersionProbe::choose_opening(const ReadInte
                             : wanted.kind == RangeSpec::Kind::suffix ||
                                   wanted.last < wanted.first + 2 * ReadPattern::small_bytes - 1;
   // A record may have such a range.
-  if (source_->always_shares && wanted.is_within(RangeRecords::read_bytes_max)) return std::nullopt;
+  if (source_->always_shares && wanted.is_within(ReadPattern::small_bytes)) return std::nullopt;
   if (is_short && !source_->always_shares) {
     const auto range = deps_.records->keeps_bytes(*source_) ? short_opening(wanted) : std::nullopt;
     return range ? std::optional(Opening{*range, false}) : std::nullopt;

@@ -18,6 +18,7 @@ struct KnownVersion {
   std::string tag;  ///< ObjectVersion::tag()
   ReadPattern pattern;
   std::optional<TimePoint> confirmed{};  ///< see content::CachedRecord::confirmed
+  TimePoint holders_rest_until{};        ///< see UrlBody
 };
 
 /// Returns `before` if it is the same version, which keeps its ReadPattern. It may be null.

@@ -44,12 +44,12 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     if (is_canceled_) co_return;
     if (progress_->has_failed()) co_return progress_->end(steady_now());
     const auto* objects = std::get_if<mirror::ObjectReference>(&request_.name);
-    if (objects != nullptr && !objects->is_url()) {
+    if (objects != nullptr) {
       const std::uint64_t bytes = co_await named_.remove_small_objects(request_.name);
       if (is_canceled_) co_return;
       progress_->add_size(bytes);
       progress_->add_present(bytes);
-      if (bytes > 0) forget_packed_snapshots(objects->to_string());
+      if (bytes > 0 && !objects->is_url()) forget_packed_snapshots(objects->to_string());
     }
     add_loose_blobs();
     const auto pins = pins_named(request_.name, deps_.snapshots.all());

@@ -160,7 +160,7 @@ class OverlaybdAnswer final : private BlobAnswer {
       begin(size, {});
     } else {
       const SourcedVersion object{source, resolution.known};
-      const auto error = co_await send_shared(object, range);
+      const auto error = co_await send_shared(object, range, resolution.is_stale);
       // A server that gives each response another ETag would fail every attempt.
       if (error == MirrorError::changed) versions.mark_unshareable(*source);
       if (!exchange_.begun()) etag_.clear();
@@ -176,11 +176,12 @@ class OverlaybdAnswer final : private BlobAnswer {
                                  version.size, range);
   }
 
-  asio::awaitable<error_code> send_shared(SourcedVersion object, std::optional<ByteRange> range) {
+  asio::awaitable<error_code> send_shared(SourcedVersion object, std::optional<ByteRange> range,
+                                          bool is_stale) {
     const std::uint64_t size = object.known->version.size;
     const ByteRange body = range.value_or(ByteRange{0, size - 1});
     UrlBody reader(exchange_.executor(), *config_.shared, object, body,
-                   layer_of(object.known->version, body), config_.first_byte);
+                   layer_of(object.known->version, body), is_stale);
     std::function<void(content::Source)> on_first_bytes = [&](content::Source source) {
       served_.source = source;
       note_first_byte();

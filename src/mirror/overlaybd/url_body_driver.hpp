@@ -14,10 +14,10 @@ class UrlBody final : public content::BlobReader {
  public:
   /// @param object  its server has accepted the caller
   /// @param layer  see StorageNames::find()
-  /// @param patience  for the next bytes of the first two sources
+  /// @param is_server_failing  so the layer's holders are awaited even if they are slow
   UrlBody(const boost::asio::any_io_executor& executor, SharedObjects& shared,
           SourcedVersion object, const ByteRange& range, const std::optional<Digest>& layer,
-          Duration patience);
+          bool is_server_failing);
 
   content::Async<content::BlobInfo> open(content::Deadline) override {
     co_return content::BlobInfo{object_.known->version.size};
@@ -30,7 +30,7 @@ class UrlBody final : public content::BlobReader {
 
   SharedObjects& shared_;
   SourcedVersion object_;
-  Duration patience_;
+  bool is_impatient_ = false;  ///< with the layer's holders
   Way way_ = Way::layer;
   std::unique_ptr<content::BlobReader> reader_;  ///< null if that way does not suit
 };

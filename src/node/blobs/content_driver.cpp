@@ -173,7 +173,7 @@ void ContentDriver::swarm_tainted(const transfer::SwarmTainted& tainted) {
   deps_.lookups.keep(taint_name(tainted.digest, tainted.origin), {tainted.digest, 0, {}},
                      content::SharedLookups::Reach::node);
   swarms_.set_tainted(tainted.swarm);
-  if (layers_) layers_->remove(tainted.digest);
+  if (layers_) layers_->refute(tainted.digest, tainted.origin);
 }
 
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {
@@ -258,7 +258,7 @@ ContentDriver::Reader ContentDriver::open_unstored(const content::BlobRef& blob,
                                                    const std::shared_ptr<Detours>& detours) {
   constexpr std::string_view cause = no_room_cause;
   if (range && may_use_records(blob, range) && !deps_.distributor.has_holder(blob.digest))
-    return with_fallback(layers_->read(blob, *range, nullptr),
+    return with_fallback(layers_->read(blob, *range, {.has_room = false}, nullptr),
                          [=, this] { return open_unshared(blob, range, cause); });
   const auto size = blob.size && !blob.origin->is_server()
                         ? blob.size
@@ -459,7 +459,7 @@ ContentDriver::Reader ContentDriver::open_for_container(content::BlobRef blob,
   constexpr mirror::RangeSpec nothing{mirror::RangeSpec::Kind::closed, limits::blob_bytes_max,
                                       limits::blob_bytes_max, 0};
   Reader beside = choice.has_room ? open_shared(blob, nothing, origin_id) : nullptr;
-  return with_fallback(layers_->read(blob, range, std::move(beside)), [=, this] {
+  return with_fallback(layers_->read(blob, range, choice, std::move(beside)), [=, this] {
     return choice.has_room ? open_shared(blob, range, origin_id)
                            : open_unshared(blob, range, no_room_cause);
   });
@@ -502,6 +502,7 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   expect_copy(blob);
   if (!gossip.content_size(blob.digest) && gossip.live().size() <= ahead_members_max)
     blob.origin->connect_ahead();
+  const bool is_suspect = layers_ && layers_->has_suspect_chunks(blob, origin_id);
   const auto swarm = join_swarm(blob, origin_id);
   if (!swarm) {
     if (fetches_on_miss_ || !blob.policy.can_fall_back)
@@ -511,7 +512,7 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   // If the size is known and the cache has no room, the swarm fails before it has a reader.
   if (swarms_.find(*swarm) == nullptr)
     return std::make_unique<FixedReader>(MirrorError::not_stored);
-  if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest, origin_id))
+  if (is_suspect || deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest, origin_id))
     swarms_.set_tainted(*swarm);
   std::unique_ptr<Trickle> trickle;
   const bool withholds = withholds_peer_bytes(blob);

@@ -1,6 +1,7 @@
 // A layer's size is kept under its name, so that no later read has to ask the origin for it.
 #include "node/blobs/layer_ranges_driver.hpp"
 
+#include "base/container_reads.hpp"
 #include "node/blobs/fetch/spliced_request_driver.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 
@@ -8,6 +9,13 @@
 
 namespace waggle::node {
 namespace {
+
+constexpr std::string_view refuted_mark = "refuted";
+/// A layer is not prefetched at the cost of what was used within this time, such as its own ranges.
+constexpr Duration recent_use = std::chrono::hours(1);
+constexpr Duration room_check_period = std::chrono::seconds(10);
+/// Prefetched layers leave a quarter of the room to range records, and at most this much.
+constexpr std::uint64_t records_reserve_max = limits::GiB;
 
 /// No proof may ever follow, so records serve only the callers of the place that delivered them.
 std::string layer_name(const content::BlobRef& blob) {
@@ -55,7 +63,7 @@ bool LayerRanges::takes(const content::BlobRef& blob, const Range& range) const 
   return blob.policy.prefetches && blob.origin->is_server() && range &&
          range->kind == mirror::RangeSpec::Kind::closed &&
          range->first < blob.size.value_or(UINT64_MAX) &&
-         deps_.records.takes({range->first, range->last});
+         deps_.records.takes({range->first, range->last}) && !is_refuted(layer_name(blob));
 }
 
 LayerRanges::Choice LayerRanges::choose(TimePoint now, const content::BlobRef& blob,
@@ -68,34 +76,51 @@ LayerRanges::Choice LayerRanges::choose(TimePoint now, const content::BlobRef& b
   const cache::CopyEntry* partial = inventory.catalog().find_partial(blob.digest, origin_id);
   Choice choice{partial != nullptr ? std::optional(partial->size) : recorded_size(name)};
   Layer& layer = layer_of(blob);
+  layer.origin_id = origin_id;
   if (!choice.size) choice.size = blob.size ? blob.size : layer.probed_size;
   choice.needs_probe = !choice.size && !swarm && range.last == 0;
   const auto part = choice.size ? mirror::resolve_range(range, *choice.size) : std::nullopt;
   if (!part) return choice;
   const BlobLayout layout(*choice.size);
-  const bool is_sequential = layer.runs.add(part->first, part->last + 1) >= layout.chunk_bytes();
-  const bool has_small_chunks =
-      layout.chunk_bytes() <= mirror::RangeRecords::record_bytes || layout.chunk_count() == 1;
-  bool is_near = true;
-  for (auto i = to_value(layout.chunk_at(part->first)); i <= to_value(layout.chunk_at(part->last));
-       ++i) {
-    is_near = is_near && ((partial != nullptr && partial->held.test(i)) ||
-                          (swarm && exchange.is_chunk_near(now, *swarm, ChunkIndex{i})));
-  }
-  choice.has_room = swarm || *choice.size <= inventory.room_bytes();
-  choice.uses_records = !choice.has_room || deps_.records.has(name, *part) ||
-                        (!is_sequential && !has_small_chunks && !is_near);
+  const std::uint64_t run = layer.runs.add(part->first, part->last + 1);
+  const auto is_near = [&](std::uint64_t offset) {
+    const ChunkIndex chunk = layout.chunk_at(offset);
+    return (partial != nullptr && partial->held.test(to_value(chunk))) ||
+           (swarm && exchange.is_chunk_near(now, *swarm, chunk));
+  };
+  const bool suits_chunks =
+      layout.chunk_bytes() <= std::max(part->size() / 2, mirror::RangeRecords::record_bytes) ||
+      layout.chunk_count() == 1 || is_layer_scan(run, part->last + 1) ||
+      (is_near(part->first) && is_near(part->last));
+  choice.has_room = swarm || (layout.size() <= inventory.room_bytes() &&
+                              (partial != nullptr || layout.chunk_count() == 1 ||
+                               has_idle_room(now, layer, layout.size())));
+  choice.uses_records = !choice.has_room || !suits_chunks || deps_.records.has(name, *part);
+  const std::uint64_t ahead_last =
+      std::min(part->last + container_ahead_bytes(run), layout.size() - 1);
+  if (!choice.has_room || (!suits_chunks && !is_near(ahead_last))) choice.ahead_end = layout.size();
   return choice;
 }
 
+bool LayerRanges::has_idle_room(TimePoint now, Layer& layer, std::uint64_t size) const {
+  if (now < layer.lacks_room_until) return false;
+  const Inventory& inventory = deps_.distributor.inventory();
+  std::uint64_t needed = size + std::min(inventory.room_bytes() / 4, records_reserve_max);
+  for (const auto& [key, copy] : inventory.catalog().copies()) {
+    if (!copy.pinned && !copy.redundant && (copy.users > 0 || now - copy.last_use < recent_use))
+      needed += copy.bytes + copy.reserved;
+  }
+  if (needed > inventory.room_bytes()) layer.lacks_room_until = now + room_check_period;
+  return needed <= inventory.room_bytes();
+}
+
 std::unique_ptr<content::BlobReader> LayerRanges::read(
-    const content::BlobRef& blob, const mirror::RangeSpec& range,
+    const content::BlobRef& blob, const mirror::RangeSpec& range, const Choice& choice,
     std::unique_ptr<content::BlobReader> beside) {
   const mirror::ByteRange part{range.first,
                                std::min(range.last, blob.size.value_or(UINT64_MAX) - 1)};
   const std::uint64_t run = layer_of(blob).runs.add(part.first, part.last + 1);
-  // A swarm reads ahead by itself.
-  auto reader = deps_.records.read(source_of(blob), part, run, beside ? 0 : blob.size.value_or(0));
+  auto reader = deps_.records.read(source_of(blob, choice.has_room), part, run, choice.ahead_end);
   return std::make_unique<AccompaniedReader>(std::move(reader), std::move(beside));
 }
 
@@ -111,8 +136,8 @@ std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(
   mirror::RangeSource source = source_of(blob);
   const auto size = source.label.size = recorded_size(source.name);
   const std::uint64_t end = chunks.last + 1;
-  if (!size || end > *size || chunks.size() > limits::extent_bytes || chunks.first % step != 0 ||
-      (end % step != 0 && end != *size))
+  if (!size || is_refuted(source.name) || end > *size || chunks.size() > limits::extent_bytes ||
+      chunks.first % step != 0 || (end % step != 0 && end != *size))
     return nullptr;
   return std::make_unique<SplicedRequest>(blob.origin, chunks, deps_.records, std::move(source),
                                           deps_.metrics);
@@ -126,19 +151,46 @@ void LayerRanges::remove(const Digest& digest) {
   }
 }
 
-mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob) const {
+void LayerRanges::refute(const Digest& digest, const std::string& origin_id) {
+  for (const auto& [key, layer] : layers_) {
+    const auto size = key.first == digest && layer.origin_id == origin_id
+                          ? recorded_size(key.second)
+                          : std::nullopt;
+    if (size)
+      deps_.lookups.keep(key.second, {digest, *size, std::string(refuted_mark)},
+                         content::SharedLookups::Reach::cluster);
+  }
+}
+
+bool LayerRanges::is_refuted(const std::string& name) const {
+  const auto named = deps_.lookups.last(name);
+  return named && named->media_type == refuted_mark;
+}
+
+// A swarm that began empty after the refutation has none.
+bool LayerRanges::has_suspect_chunks(const content::BlobRef& blob,
+                                     const std::string& origin_id) const {
+  if (!blob.policy.prefetches || !is_refuted(layer_name(blob))) return false;
+  return layers_.contains({blob.digest, layer_name(blob)}) ||
+         (!deps_.distributor.exchange().find(transfer::SwarmKey{blob.digest, origin_id}.tag()) &&
+          deps_.distributor.inventory().catalog().find_partial(blob.digest, origin_id) != nullptr);
+}
+
+mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool has_room) const {
   const content::ContentLabel label{blob.origin->name(), blob.policy.protocol, blob.digest,
                                     blob.size};
   mirror::RangeSource source{layer_name(blob), label, blob.origin->supply(), {}};
-  source.fetch = [this, origin = blob.origin,
+  source.fetch = [this, has_room, origin = blob.origin,
                   protocol = label.protocol](const mirror::ByteRange& part) {
     const mirror::RangeSpec spec{mirror::RangeSpec::Kind::closed, part.first, part.last, 0};
-    return std::make_unique<OriginReader>(executor_, deps_.metrics, origin, protocol, spec, nullptr,
-                                          content::ReadReport());
+    auto reader =
+        std::make_unique<OriginReader>(executor_, deps_.metrics, origin, protocol, spec, nullptr);
+    if (has_room) reader->require_range();
+    return reader;
   };
   source.on_fetched = [this, label, name = source.name, digest = blob.digest](std::uint64_t size,
                                                                               std::uint64_t bytes) {
-    if (size <= limits::blob_bytes_max)
+    if (size <= limits::blob_bytes_max && !is_refuted(name))
       deps_.lookups.keep(name, {digest, size, {}}, content::SharedLookups::Reach::cluster);
     if (const auto observer = deps_.observer.lock()) observer->upstream_bytes(label, bytes);
   };

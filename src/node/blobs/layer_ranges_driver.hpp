@@ -32,7 +32,8 @@ class LayerRanges {
     std::optional<std::uint64_t> size;  ///< of the layer
     bool uses_records = false;
     bool needs_probe = false;
-    bool has_room = true;  ///< for the layer's swarm
+    std::uint64_t ahead_end = 0;  ///< see RangeRecords::read()
+    bool has_room = true;         ///< for the layer's swarm
   };
 
   LayerRanges(boost::asio::any_io_executor executor, Deps deps)
@@ -45,15 +46,20 @@ class LayerRanges {
                               const mirror::RangeSpec& range, const std::string& origin_id);
   /// @param beside  may be null; it is not read, and lives as long as the result
   [[nodiscard]] std::unique_ptr<content::BlobReader> read(
-      const content::BlobRef& blob, const mirror::RangeSpec& range,
+      const content::BlobRef& blob, const mirror::RangeSpec& range, const Choice& choice,
       std::unique_ptr<content::BlobReader> beside);
   /// Reads the first byte from the origin, as overlaybd does to open a layer, and notes the size.
   [[nodiscard]] std::unique_ptr<content::BlobReader> probe(const content::BlobRef& blob);
   /// See FetchTarget::splice.
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
       const content::BlobRef& blob, const mirror::ByteRange& chunks) const;
-  /// The layer is complete, or some of its bytes were wrong.
+  /// The layer is complete.
   void remove(const Digest& digest);
+  /// That swarm has failed its digest. No node will use the layer's records again.
+  void refute(const Digest& digest, const std::string& origin_id);
+  /// True if the swarm's chunks on this node may be made of records that another node has refuted.
+  [[nodiscard]] bool has_suspect_chunks(const content::BlobRef& blob,
+                                        const std::string& origin_id) const;
 
  private:
   /// Beyond this the table starts over, and older records stay until they are evicted.
@@ -61,9 +67,16 @@ class LayerRanges {
   struct Layer {
     ReadRuns runs;
     std::optional<std::uint64_t> probed_size;
+    std::string origin_id;  ///< of its latest swarm
+    TimePoint lacks_room_until{};
   };
 
-  [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob) const;
+  /// @param has_room  a swarm can then take over from an origin that ignores ranges
+  [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob,
+                                              bool has_room = true) const;
+  [[nodiscard]] bool is_refuted(const std::string& name) const;
+  /// True if the layer would displace nothing that was used lately.
+  [[nodiscard]] bool has_idle_room(TimePoint now, Layer& layer, std::uint64_t size) const;
   /// Set once some node has fetched a record of the layer.
   [[nodiscard]] std::optional<std::uint64_t> recorded_size(const std::string& name) const;
   Layer& layer_of(const content::BlobRef& blob);

@@ -91,6 +91,7 @@ Result<void> OriginReader::adopt(State& state, const mirror::UpstreamHead& head)
   } else if (head.status == 416 && head.content_range) {
     size = head.content_range->total;  // the caller answers 416 by it
   } else if (head.status == 200) {
+    if (state.requires_range) return MirrorError::rejected;
     size = head.content_length;
   } else if (const auto error = mirror::error_of(head)) {
     return error;

@@ -29,6 +29,8 @@ class OriginReader final : public content::BlobReader {
                std::unique_ptr<content::BlobReader> beside, content::ReadReport report = {});
   /// The content has a digest, so a body that breaks off can be resumed.
   void allow_resume() { state_->is_immutable = true; }
+  /// Fails if the origin ignores the range, instead of skipping the bytes before it.
+  void require_range() { state_->requires_range = true; }
   /// Cancels.
   ~OriginReader() override;
   content::Async<content::BlobInfo> open(content::Deadline deadline) override;
@@ -50,6 +52,7 @@ class OriginReader final : public content::BlobReader {
     std::uint64_t at = 0;  ///< the next byte of the body
     Bytes buffer;
     bool is_immutable = false;
+    bool requires_range = false;
     content::ReadReport* report = nullptr;  ///< null once the reader is destroyed
   };
   static content::Async<content::BlobInfo> request(std::shared_ptr<State> state);

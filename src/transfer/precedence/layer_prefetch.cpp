@@ -25,6 +25,8 @@ LayerPrefetch::State LayerPrefetch::update(TimePoint now) {
   const PrecedenceTuning::Misses& tuning = node_.config().tuning.precedence.misses;
   const bool is_idle = now - last_read_ >= tuning.quiet_after;
   if (readers_.are_scanning() && (!is_idle || readers_.is_any_blocked())) return State::scan;
+  if (complete_.contains(blob_.key().digest)) return State::off;
+  if (link_.is_downloaded_whole(now, blob_.key().digest)) return State::waiting;
   const std::uint64_t step_bytes = node_.config().extents_ahead_max * limits::extent_bytes;
   if (read_count_ < tuning.opening_reads && blob_.have_bytes() >= read_count_ * step_bytes)
     return State::off;

@@ -19,14 +19,16 @@ class LayerPrefetch {
     scan,        ///< it runs for a client that reads the layer in order
   };
 
-  /// All must outlive the object.
+  /// All must outlive the object. @param complete  the blobs that this node has
   LayerPrefetch(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-                const CandidateSet& candidates, const UpstreamStatus& upstream, OriginLink& link)
+                const CandidateSet& candidates, const UpstreamStatus& upstream,
+                const std::map<Digest, std::uint64_t>& complete, OriginLink& link)
       : node_(node),
         blob_(blob),
         readers_(readers),
         candidates_(candidates),
         upstream_(upstream),
+        complete_(complete),
         link_(link) {}
 
   /// The reader is now in the ReaderSet.
@@ -48,6 +50,7 @@ class LayerPrefetch {
   const ReaderSet& readers_;
   const CandidateSet& candidates_;
   const UpstreamStatus& upstream_;
+  const std::map<Digest, std::uint64_t>& complete_;
   OriginLink& link_;
   std::map<ReaderId, TimePoint> misses_;  ///< with the time at which they began
   std::uint64_t read_count_ = 0;

@@ -2,6 +2,7 @@
 #include "transfer/precedence/miss_trial.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 
@@ -9,9 +10,13 @@ void MissTrial::miss(TimePoint now, std::optional<Duration> took) {
   if (now - took.value_or(Duration()) >= quiet_at_) {
     misses_left_ = hold_misses_ = tuning_.first_hold;
     usual_.reset();
+    is_pressed_ = false;
   }
   quiet_at_ = now + tuning_.quiet_after;
   if (!took) return;
+  // The records of one read end together, and count as one miss here.
+  if (now - last_end_ >= *took / 2)
+    is_pressed_ = now - std::exchange(last_end_, now) <= *took * tuning_.pressed_one_in;
   const Duration usual = usual_.value_or(*took);
   if (misses_left_ > 0) {
     --misses_left_;

@@ -21,6 +21,9 @@ class MissTrial {
   /// True while prefetches must wait.
   [[nodiscard]] bool holds(TimePoint now) const { return now < quiet_at_ && misses_left_ > 0; }
 
+  /// True if the container spends a good part of its time on misses. Rare ones are not worth the
+  /// pause of a download that somebody has asked for.
+  [[nodiscard]] bool is_pressed() const { return is_pressed_; }
   /// How many requests the prefetch of a layer may have open. They cannot be taken back, so their
   /// number grows slowly.
   [[nodiscard]] std::size_t requests_max(TimePoint now) const {
@@ -30,6 +33,8 @@ class MissTrial {
  private:
   const PrecedenceTuning::Misses& tuning_;
   TimePoint quiet_at_{};
+  TimePoint last_end_{};
+  bool is_pressed_ = false;
   std::uint32_t hold_misses_ = 0;  ///< the length of the latest hold
   std::uint32_t misses_left_ = 0;  ///< of that hold
   std::size_t tried_misses_ = 0;   ///< since then

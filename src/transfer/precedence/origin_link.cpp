@@ -37,9 +37,19 @@ void OriginLink::reader_waits(TimePoint now) {
 
 void OriginLink::container_misses(TimePoint now, bool uses_origin, std::optional<Duration> took) {
   misses_.miss(now, took);
-  if (!misses_.holds(now)) return;
+  if (!misses_.holds(now) || !misses_.is_pressed()) return;
   pause(now, tuning_.misses.quiet_after);
   if (uses_origin) tell_prefetchers(now, {OriginNotice::Kind::missing}, miss_due_at_);
+}
+
+void OriginLink::downloads_whole(TimePoint now, const Digest& digest) {
+  if (whole_until_.insert_or_assign(digest, now + tuning_.trial_time).second)
+    std::erase_if(whole_until_, [now](const auto& entry) { return entry.second <= now; });
+}
+
+bool OriginLink::is_downloaded_whole(TimePoint now, const Digest& digest) const {
+  const auto found = whole_until_.find(digest);
+  return found != whole_until_.end() && now < found->second;
 }
 
 void OriginLink::prefetches(TimePoint now) {

@@ -30,6 +30,11 @@ class OriginLink {
   /// A prefetch of this node uses the origin, or waits to do so. Due at every tick.
   void prefetches(TimePoint now);
 
+  /// A pull or a `warm` brings all of the blob. Due at every tick. It may name the registry where a
+  /// container names the storage, and then has another swarm.
+  void downloads_whole(TimePoint now, const Digest& digest);
+  [[nodiscard]] bool is_downloaded_whole(TimePoint now, const Digest& digest) const;
+
   /// True while no layer may be prefetched.
   [[nodiscard]] bool holds_layers(TimePoint now, bool uses_origin) const {
     return misses_.holds(now) || (uses_origin && now < paused_until_);
@@ -65,6 +70,7 @@ class OriginLink {
   PauseTrial trial_{tuning_};
   TimePoint paused_until_{};
   PauseBudget budget_;
+  std::map<Digest, TimePoint> whole_until_;
 };
 
 }  // namespace waggle::transfer

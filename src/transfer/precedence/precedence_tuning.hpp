@@ -41,6 +41,8 @@ struct PrecedenceTuning {
     std::uint32_t hold_max = 512;
     /// Prefetches may prolong the misses by one part in so many.
     int tolerance_one_in = 8;
+    /// See MissTrial::is_pressed.
+    int pressed_one_in = 4;
     /// So many misses in the usual time allow the prefetch of a layer one more request.
     std::size_t misses_per_request = 4;
     /// overlaybd reads a layer at least so often to open it. Fewer reads may come from a client

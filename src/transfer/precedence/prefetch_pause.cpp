@@ -7,6 +7,8 @@ namespace waggle::transfer {
 
 void PrefetchPause::tick(TimePoint now, bool is_fetching) {
   if (readers_.empty() || blob_.is_proven()) return;
+  if (!readers_.have_container() && !readers_.are_partial() && !blob_.is_provisional())
+    origin_link_.downloads_whole(now, blob_.key().digest);
   if (readers_.are_all_prefetch()) {
     if (is_fetching) origin_link_.prefetches(now);
     if (!downlink_.update_pause(now) && !uplink_.is_pausing(now) &&

@@ -1,6 +1,7 @@
 // ReaderSet: the local readers of one blob.
 #include "transfer/swarm/reader_set.hpp"
 
+#include "base/container_reads.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/swarm/transient.hpp"
 
@@ -54,9 +55,9 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
     needs_proof_ = true;
   }
   if (end == 0 || (eager_run >= tuning().sequential_bytes && !have_container_)) want_all();
-  are_scanning_ = have_container_ && run >= std::max(tuning().scan_bytes, end / 2);
-  const std::uint64_t eager_bytes = have_container_ ? std::min(eager_run, tuning().sequential_bytes)
-                                                    : tuning().read_ahead_factor * eager_run;
+  are_scanning_ = have_container_ && is_layer_scan(run, end);
+  const std::uint64_t eager_bytes =
+      have_container_ ? container_ahead_bytes(run) : tuning().read_ahead_factor * eager_run;
   const std::uint64_t ahead = run / ReadRuns::ahead_one_in;
   SwarmReader& added = readers_[id];
   added = {.offset = offset,

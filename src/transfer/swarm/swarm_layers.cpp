@@ -21,7 +21,8 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
       pause(blob, readers, candidates, peers, assembler.downloads(), progress, context.downlink,
             context.uplink, context.origin_link, context.out,
             context.node.config().tuning.precedence),
-      prefetch(context.node, blob, readers, candidates, upstream, context.origin_link),
+      prefetch(context.node, blob, readers, candidates, upstream, context.complete,
+               context.origin_link),
       suppliers(blob, candidates, peers, progress, context.waves) {}
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)

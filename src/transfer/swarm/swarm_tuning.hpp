@@ -86,9 +86,6 @@ struct SwarmTuning {
     std::uint64_t sequential_bytes = 8 * limits::MiB;
     /// Until then, so many times what they have continued is fetched ahead of them.
     std::uint64_t read_ahead_factor = 8;
-    /// A container's run ends with its file, so only its own length is fetched ahead. It is a scan
-    /// of the layer from this length on, if it covers half of all that lies before its end.
-    std::uint64_t scan_bytes = 2 * limits::MiB;
     /// How far ahead chunks are wanted while all nodes read in order. The relay needs that many
     /// under way.
     std::uint64_t crowd_window_bytes = 8 * limits::MiB;

@@ -10,7 +10,6 @@ from harness.image import MIB
 from harness.mock_registry import BasicAuth, TokenAuth, basic
 from harness.origins.content import expect_at_most
 from harness.origins.streamed import BLOCK, STYLES, StreamedImage, block_bytes, outlast_url_check
-from harness.process import wait_for
 
 SMALL_CACHE = {"cache": {"max_bytes": "16MiB"}}
 NOT_PREFETCHED = {
@@ -98,16 +97,12 @@ def _(context):
     expect_at_most(image.fetched_bytes(), 2 * MIB + BLOCK, "bytes for reading 1 MiB")
 
 
-def wait_complete(node, image):
-    wait_for(lambda: (node.api(f"blobs/{image.digest}") or {}).get("complete"), 60, f"{node.name} has the layer")
-
-
 @case("a layer with a digest is completed after the start")
 def _(context):
     image = StreamedImage(context, 24 * MIB, has_digest=True)
     [node] = image.cluster(1).nodes
     image.start(node, image.scattered_reads())
-    wait_complete(node, image)
+    image.wait_complete(node)
     expect_at_most(image.fetched_bytes(), 1.1 * len(image.body), "bytes for the layer")
 
 
@@ -121,29 +116,8 @@ def _(context):
     asked = [request.headers["range"] for request in list(image.storage.requests)]
     expect(f"bytes={offset}-{offset + BLOCK - 1}" in asked, f"the first miss is not among {asked[:3]}")
     for node in nodes:
-        wait_complete(node, image)
+        image.wait_complete(node)
     expect_at_most(image.fetched_bytes(), len(image.body) + block_bytes(reads[::2]), "bytes for the layer")
-
-
-@case("a wrong block is no longer served once the layer's digest has shown it")
-def _(context):
-    image = StreamedImage(context, 64 * MIB, has_digest=True)
-    [node], reads = image.cluster(1).nodes, image.scattered_reads()
-    offset, spoiled = reads[0][0] // BLOCK * BLOCK, []
-
-    def spoil_once(request, proceed):
-        response = proceed(request)
-        if request.headers["range"] == f"bytes={offset}-{offset + BLOCK - 1}" and not spoiled:
-            spoiled.append(request)
-            response.body = bytes(BLOCK)
-        return response
-
-    image.storage.filters.append(spoil_once)
-    layer = overlaybd.Layer(image.registry.endpoint + image.path, node.mirror + "/blobs", patience=20)
-    expect_equal(bytes(layer.read(8, offset)), bytes(8), "what the storage has sent")
-    image.expect_reads(layer, reads[1:])
-    wait_complete(node, image)
-    image.expect_reads(layer, reads)
 
 
 def prefixed_url(image, node):

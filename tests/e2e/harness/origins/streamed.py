@@ -10,6 +10,7 @@ from ..clients import HOST, http_get
 from ..cluster import merged
 from ..mock_pulls import mock_with_image
 from ..mock_registry import MockRegistry, Response, ranged, redirect
+from ..process import wait_for
 from ..store import allow, blobs_url
 
 BLOCK = 256 * 1024
@@ -65,6 +66,9 @@ class StreamedImage:
     def pin(self, node):
         done = node.waggle("warm", "--pin", f"{HOST}/{self.image.repo}:v1")
         expect_equal(done.returncode, 0, f"waggle warm: {done.stdout}{done.stderr}")
+
+    def wait_complete(self, node):
+        wait_for(lambda: (node.api(f"blobs/{self.digest}") or {}).get("complete"), 60, f"{node.name} has the layer")
 
     def scattered_reads(self, count=6):
         """(offset, length) from the layer's end to its start, so that no read continues another."""

@@ -97,6 +97,24 @@ TEST_SUITE("transfer/container_start") {
     }
   }
 
+  TEST_CASE_FIXTURE(SwarmRig, "rare misses pause no warm, but a chain of them does") {
+    for (const Duration period : {300ms, 40ms}) {
+      for (int miss = 0; miss < 5; ++miss)
+        context.origin_link.container_misses(now += period, true, 30ms);
+      CHECK(context.origin_link.pauses(now, true) == (period == 40ms));
+    }
+  }
+
+  TEST_CASE("a layer that a pull brings from another host is not prefetched as well") {
+    Net net({.nodes = 1, .connection_rate = 2e6});
+    const Blob layer = net.make_blob(start_layer_bytes, "layer", "https://storage:443");
+    start_container(net, 0, layer, 8);
+    net.pull(0, net.make_blob(start_layer_bytes, "layer"));
+    net.run_for(60s);
+    CHECK(net.is_complete(0, layer));
+    CHECK(net.origin().bytes_out < start_layer_bytes * 11 / 10);
+  }
+
   TEST_CASE("an origin notice is its kind and a rate, and does not decode when it is cut") {
     const Bytes wire = OriginNotice{OriginNotice::Kind::waiting, 258}.encode();
     CHECK(to_hex(wire) == "9219cd0102");

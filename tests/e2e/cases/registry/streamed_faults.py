@@ -1,0 +1,93 @@
+"""Container starts with faulty storage, a tight cache, and `waggle rm`."""
+
+import threading
+
+from harness.cases import case, expect, expect_equal
+from harness.image import MIB
+from harness.mock_registry import Response
+from harness.operations.commands import run
+from harness.origins.content import expect_at_most
+from harness.origins.streamed import BLOCK, STYLES, StreamedImage, block_bytes
+from harness.process import wait_for
+from harness.store import allow
+
+SMALL_CACHE = {"cache": {"max_bytes": "16MiB"}}
+
+
+def change_once(image, offset, change):
+    """`change(response)` runs on the first response for the block at `offset`."""
+    once = threading.Lock()
+
+    def answer(request, proceed):
+        response = proceed(request)
+        if request.headers["range"] == f"bytes={offset}-{offset + BLOCK - 1}" and once.acquire(blocking=False):
+            change(response)
+        return response
+
+    image.storage.filters.append(answer)
+
+
+def read_at(image, node, offset, length=8):
+    return image.ask(node, image.signed_url(), Range=f"bytes={offset}-{offset + length - 1}").body
+
+
+@case("no node serves a wrong block once the layer has failed its digest on one")
+def _(context):
+    image, offset = StreamedImage(context, 64 * MIB, has_digest=True), 20 * MIB
+    first, second = image.cluster(2).nodes
+    change_once(image, offset, lambda response: setattr(response, "body", bytes(BLOCK)))
+    read_at(image, first, 0, 1)
+    expect_equal(read_at(image, first, offset), bytes(8), "what the storage has sent")
+    read_at(image, second, offset)
+    image.start(first, image.scattered_reads())
+    image.wait_complete(first)
+    for node in (first, second):
+        wait_for(lambda node=node: read_at(image, node, offset) == image.body[offset:offset + 8], 30,
+                 f"{node.name} serves the right bytes")
+
+
+@case("storage that ignores ranges sends a layer once, and not once for each read")
+def _(context):
+    image = StreamedImage(context, 64 * MIB, has_digest=True)
+    image.storage.serve = lambda request: Response(200, body=image.body)
+    image.start(image.cluster(1).nodes[0], image.scattered_reads(12))
+    expect_at_most(len(image.storage.requests), 3, "requests")
+
+
+@case("layers that together exceed the cache do not evict the ranges that were read")
+def _(context):
+    images = [StreamedImage(context, (10 + number) * MIB, has_digest=True) for number in range(4)]
+    config = {"cache": {"max_bytes": "24MiB"}, **allow(*(image.storage for image in images))}
+    [node] = images[0].cluster(1, config).nodes
+    for image in images:
+        image.start(node, image.scattered_reads())
+        images[0].wait_complete(node)
+    for image in images[1:]:
+        image.start(node, image.scattered_reads())
+        expect_equal(image.fetched_bytes(), block_bytes(image.scattered_reads()), "bytes for two starts")
+
+
+for name, style in STYLES.items():
+    @case(f"a request that hangs is sent again, for {name}")
+    def _(context, style=style):
+        image, released = StreamedImage(context, 24 * MIB, **style), threading.Event()
+        [node] = image.cluster(1, SMALL_CACHE).nodes
+        change_once(image, MIB, lambda _: released.wait(120))
+        try:
+            read_at(image, node, 0, 1)
+            expect_equal(read_at(image, node, MIB), image.body[MIB:MIB + 8], "the bytes")
+        finally:
+            released.set()
+
+    @case(f"a range of 3 MiB is kept until `waggle rm`, for {name}")
+    def _(context, style=style):
+        image = StreamedImage(context, 24 * MIB, **style)
+        [node] = image.cluster(1, SMALL_CACHE).nodes
+        read_at(image, node, 0, 1)
+        totals = []
+        for removes in (False, False, True):
+            if removes:
+                run(node, "rm", image.signed_url())
+            expect(read_at(image, node, 21 * MIB, 3 * MIB) == image.body[21 * MIB:24 * MIB], "wrong bytes")
+            totals.append(round(image.fetched_bytes() / (3 * MIB)))
+        expect_equal(totals, [1, 1, 2], "copies of the range")
