@@ -97,16 +97,12 @@ const Digest& empty_digest() {
 }
 
 /// Turns to the second reader if the first fails.
-/// @param is_refusal_final  the first has asked with this caller's own URL
 std::unique_ptr<content::BlobReader> with_fallback(
     std::unique_ptr<content::BlobReader> first,
-    std::function<std::unique_ptr<content::BlobReader>()> second, bool is_refusal_final = false) {
+    std::function<std::unique_ptr<content::BlobReader>()> second) {
   return std::make_unique<MendingReader>(
-      std::move(first), [second = std::move(second),
-                         is_refusal_final](const boost::system::error_code& error) mutable {
-        const bool is_final = is_refusal_final && (error == MirrorError::no_credential ||
-                                                   error == MirrorError::not_found);
-        return second && !is_final ? std::exchange(second, nullptr)() : nullptr;
+      std::move(first), [second = std::move(second)](const boost::system::error_code&) mutable {
+        return second ? std::exchange(second, nullptr)() : nullptr;
       });
 }
 
@@ -448,9 +444,12 @@ ContentDriver::Reader ContentDriver::open_for_container(content::BlobRef blob,
                                                         const mirror::RangeSpec& range,
                                                         const std::string& origin_id) {
   const LayerRanges::Choice choice = layers_->choose(deps_.now(), blob, range, origin_id);
-  if (choice.needs_probe)
-    return with_fallback(
-        layers_->probe(blob), [=, this] { return open_shared(blob, range, origin_id); }, true);
+  if (choice.needs_probe) {
+    return layers_->probe(blob, [=, this](bool has_size) {
+      return has_size ? open_for_container(blob, range, origin_id)
+                      : open_shared(blob, range, origin_id);
+    });
+  }
   // The server may have told this caller another size, and so mean other bytes.
   if (blob.size && blob.size != choice.size) return open_shared(blob, range, origin_id);
   blob.size = choice.size;

@@ -10,6 +10,10 @@
 namespace waggle::node {
 namespace {
 
+using mirror::MirrorError;
+
+/// Then the swarm takes over, which repeats a request that hangs.
+constexpr Duration probe_time_max = std::chrono::seconds(3);
 constexpr std::string_view refuted_mark = "refuted";
 /// A layer is not prefetched at the cost of what was used within this time, such as its own ranges.
 constexpr Duration recent_use = std::chrono::hours(1);
@@ -25,22 +29,31 @@ std::string layer_name(const content::BlobRef& blob) {
 
 class ProbeReader final : public content::WrappingReader {
  public:
-  ProbeReader(std::unique_ptr<BlobReader> inner, std::function<void(std::uint64_t)> on_size)
-      : on_size_(std::move(on_size)) {
-    inner_ = std::move(inner);
+  using Next = std::function<std::unique_ptr<BlobReader>(std::optional<std::uint64_t> size)>;
+
+  ProbeReader(std::unique_ptr<BlobReader> first_byte, Next next) : next_(std::move(next)) {
+    inner_ = std::move(first_byte);
   }
   content::Async<content::BlobInfo> open(content::Deadline deadline) override {
-    const auto info = co_await inner_->open(deadline);
-    if (!info) co_return info;
-    // A small blob is served only once it is proven, because it may be a proxy's error page.
-    if (info->size < limits::single_chunk_below || info->size > limits::blob_bytes_max)
-      co_return mirror::MirrorError::rejected;
-    on_size_(info->size);
-    co_return info;
+    if (next_) {
+      const content::Deadline probed_by =
+          std::min(deadline, std::chrono::steady_clock::now() + probe_time_max);
+      const auto info = co_await inner_->open(probed_by);
+      if (info.error() == MirrorError::canceled || info.error() == MirrorError::no_credential ||
+          info.error() == MirrorError::not_found)
+        co_return info;
+      const bool has_size = info && info->size > 0 && info->size <= limits::blob_bytes_max;
+      if (has_size) {  // frees the connection
+        const auto part = co_await inner_->next({0, 0}, probed_by);
+        if (part.error() == MirrorError::canceled) co_return part.error();
+      }
+      inner_ = std::exchange(next_, nullptr)(has_size ? std::optional(info->size) : std::nullopt);
+    }
+    co_return co_await inner_->open(deadline);
   }
 
  private:
-  std::function<void(std::uint64_t)> on_size_;
+  Next next_;
 };
 
 class AccompaniedReader final : public content::WrappingReader {
@@ -92,9 +105,9 @@ LayerRanges::Choice LayerRanges::choose(TimePoint now, const content::BlobRef& b
       layout.chunk_bytes() <= std::max(part->size() / 2, mirror::RangeRecords::record_bytes) ||
       layout.chunk_count() == 1 || is_layer_scan(run, part->last + 1) ||
       (is_near(part->first) && is_near(part->last));
-  choice.has_room = swarm || (layout.size() <= inventory.room_bytes() &&
-                              (partial != nullptr || layout.chunk_count() == 1 ||
-                               has_idle_room(now, layer, layout.size())));
+  choice.has_room = swarm || layout.chunk_count() == 1 ||
+                    (layout.size() <= inventory.room_bytes() &&
+                     (partial != nullptr || has_idle_room(now, layer, layout.size())));
   choice.uses_records = !choice.has_room || !suits_chunks || deps_.records.has(name, *part);
   const std::uint64_t ahead_last =
       std::min(part->last + container_ahead_bytes(run), layout.size() - 1);
@@ -124,10 +137,14 @@ std::unique_ptr<content::BlobReader> LayerRanges::read(
   return std::make_unique<AccompaniedReader>(std::move(reader), std::move(beside));
 }
 
-std::unique_ptr<content::BlobReader> LayerRanges::probe(const content::BlobRef& blob) {
+std::unique_ptr<content::BlobReader> LayerRanges::probe(
+    const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>(bool)> open) {
   return std::make_unique<ProbeReader>(
       source_of(blob).fetch({0, 0}),
-      [this, blob](std::uint64_t size) { layer_of(blob).probed_size = size; });
+      [this, blob, open = std::move(open)](std::optional<std::uint64_t> size) {
+        layer_of(blob).probed_size = size;
+        return open(size.has_value());
+      });
 }
 
 std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(
@@ -203,8 +220,9 @@ std::optional<std::uint64_t> LayerRanges::recorded_size(const std::string& name)
 }
 
 LayerRanges::Layer& LayerRanges::layer_of(const content::BlobRef& blob) {
-  if (layers_.size() >= layers_max) layers_.clear();
-  return layers_[{blob.digest, layer_name(blob)}];
+  const std::pair key(blob.digest, layer_name(blob));
+  if (layers_.size() >= layers_max && !layers_.contains(key)) layers_.clear();
+  return layers_[key];
 }
 
 }  // namespace waggle::node

@@ -39,7 +39,7 @@ class LayerRanges {
   LayerRanges(boost::asio::any_io_executor executor, Deps deps)
       : executor_(std::move(executor)), deps_(std::move(deps)) {}
 
-  /// True for a container's short range. The next two need that.
+  /// True for a container's short range. choose() and read() need that.
   [[nodiscard]] bool takes(const content::BlobRef& blob, const Range& range) const;
   /// @param origin_id  of the swarm that would serve the read
   [[nodiscard]] Choice choose(TimePoint now, const content::BlobRef& blob,
@@ -48,8 +48,10 @@ class LayerRanges {
   [[nodiscard]] std::unique_ptr<content::BlobReader> read(
       const content::BlobRef& blob, const mirror::RangeSpec& range, const Choice& choice,
       std::unique_ptr<content::BlobReader> beside);
-  /// Reads the first byte from the origin, as overlaybd does to open a layer, and notes the size.
-  [[nodiscard]] std::unique_ptr<content::BlobReader> probe(const content::BlobRef& blob);
+  /// Asks the origin for the size, as overlaybd does to open a layer. Unless the origin refuses,
+  /// the result then reads through `open(has_size)`.
+  [[nodiscard]] std::unique_ptr<content::BlobReader> probe(
+      const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>(bool)> open);
   /// See FetchTarget::splice.
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
       const content::BlobRef& blob, const mirror::ByteRange& chunks) const;
