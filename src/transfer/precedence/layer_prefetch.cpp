@@ -1,6 +1,8 @@
 // The misses of all layers go to one OriginLink, because a start reads several layers in turn.
 #include "transfer/precedence/layer_prefetch.hpp"
 
+#include <algorithm>
+
 namespace waggle::transfer {
 
 void LayerPrefetch::reader_added(TimePoint now, ReaderId id) {
@@ -21,6 +23,9 @@ void LayerPrefetch::reader_removed(TimePoint now, ReaderId id) {
 LayerPrefetch::State LayerPrefetch::update(TimePoint now) {
   if (!misses_.empty()) link_.container_misses(now, uses_origin(), std::nullopt);
   if (read_count_ == 0 || !blob_.is_file_open() || blob_.is_proven() || upstream_.is_denied())
+    return State::off;
+  // A pull in this swarm completes the layer, and must not be limited like a prefetch.
+  if (std::ranges::any_of(readers_.all(), [](const auto& entry) { return !entry.second.lazy; }))
     return State::off;
   const PrecedenceTuning::Misses& tuning = node_.config().tuning.precedence.misses;
   const bool is_idle = now - last_read_ >= tuning.quiet_after;

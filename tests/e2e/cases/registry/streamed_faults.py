@@ -33,7 +33,7 @@ def read_at(image, node, offset, length=8):
 
 @case("no node serves a wrong block once the layer has failed its digest on one")
 def _(context):
-    image, offset = StreamedImage(context, 64 * MIB, has_digest=True), 20 * MIB
+    image, offset = StreamedImage(context, 64 * MIB, has_digest=True), 45 * MIB
     first, second = image.cluster(2).nodes
     change_once(image, offset, lambda response: setattr(response, "body", bytes(BLOCK)))
     read_at(image, first, 0, 1)

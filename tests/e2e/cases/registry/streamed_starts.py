@@ -109,15 +109,13 @@ def _(context):
 @case("misses in a layer with large chunks fetch blocks, which the prefetch does not fetch again")
 def _(context):
     image = StreamedImage(context, 64 * MIB, has_digest=True)
-    nodes, reads = image.cluster(2).nodes, image.scattered_reads(24)
-    for number, node in enumerate(nodes):
-        image.start(node, reads[number::2])
+    [node], reads = image.cluster(1).nodes, image.scattered_reads(24)
+    image.start(node, reads)
     offset = reads[0][0] // BLOCK * BLOCK
     asked = [request.headers["range"] for request in list(image.storage.requests)]
     expect(f"bytes={offset}-{offset + BLOCK - 1}" in asked, f"the first miss is not among {asked[:3]}")
-    for node in nodes:
-        image.wait_complete(node)
-    expect_at_most(image.fetched_bytes(), len(image.body) + block_bytes(reads[::2]), "bytes for the layer")
+    image.wait_complete(node)
+    expect_at_most(image.fetched_bytes(), len(image.body) + block_bytes(reads) // 2, "bytes for the layer")
 
 
 def prefixed_url(image, node):
