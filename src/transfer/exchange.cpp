@@ -265,6 +265,10 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
         if constexpr (std::is_same_v<Message, OpenMessage>) {
           // It takes nothing any more, and gives to all that ask.
           served = served || (swarm != nullptr && swarm->blob().is_cached());
+          // A pull from another host may have completed the layer of a container's idle swarm.
+          served = served || (swarm != nullptr && swarm->state().readers.have_container() &&
+                              swarm->idle_until() && !is_isolated(swarm->blob().key().origin) &&
+                              context.complete.contains(swarm->blob().key().digest));
         }
         if constexpr (std::is_same_v<Message, RequestMessage>)
           context.uplink.requested(now, node, m.tag, m.length);

@@ -245,7 +245,8 @@ void RangeRecords::finish(Load& load, boost::system::error_code error) {
       observer->peer_bytes(label, found->bytes.size());
   }
   if (load.missed_at) deps_.control.container_misses(!found, steady_now() - *load.missed_at);
-  load.error = error;
+  // A reader's owner would take a timeout for its own deadline, and try no other source.
+  load.error = error == MirrorError::timeout ? make_error_code(MirrorError::unavailable) : error;
   load.upstream.reset();
   load.wake_watchers();
   loads_.erase(load.name);
