@@ -160,7 +160,7 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
 void BlobAnswer::wait_longer(Duration silence_max) {
   const SteadyTime now = std::chrono::steady_clock::now();
   const Duration wait = std::max(silence_max, first_byte_);
-  patience_ = {now + wait, wait, nullptr, now + first_byte_};
+  patience_ = {now + wait, wait, nullptr, now + first_byte_, patience_.whole_bytes_max};
 }
 
 Patience BlobAnswer::patience() const {

@@ -22,6 +22,8 @@ constexpr std::size_t range_loads_max = 64;
 constexpr Duration group_wait_max = std::chrono::milliseconds(3);
 /// A request without an answer is then sent a second time, as in a swarm.
 constexpr Duration range_hedge_after = std::chrono::seconds(3);
+/// A reader waits so long behind records that it does not need, in another reader's long request.
+constexpr Duration queue_wait_max = std::chrono::milliseconds(250);
 constexpr Duration locate_time_max = std::chrono::milliseconds(50);
 
 std::uint64_t record_start(std::uint64_t offset) { return offset - offset % range_record_bytes; }
@@ -56,7 +58,7 @@ asio::awaitable<void> ask_if_held(content::RecordCache* cache, Digest name,
 }  // namespace
 
 struct RangeRecords::Load {
-  enum class State : std::uint8_t { looking, missing, taken };
+  enum class State : std::uint8_t { looking, missing, taken, queued };
 
   std::shared_ptr<const RangeSource> source;
   std::uint64_t offset = 0;
@@ -81,12 +83,11 @@ struct RangeRecords::Load {
 
 class RangeRecords::Reader final : public content::BlobReader {
  public:
-  Reader(const Deps& deps, std::vector<std::shared_ptr<Load>> loads, std::uint64_t last,
-         bool is_miss)
-      : deps_(deps),
+  Reader(RangeRecords& records, Loads loads, std::uint64_t last, bool is_miss)
+      : records_(records),
         loads_(std::move(loads)),
         last_(last),
-        report_(deps.observer, loads_.front()->source->label) {
+        report_(records.deps_.observer, loads_.front()->source->label) {
     if (is_miss) report_.needs_network();
   }
 
@@ -104,7 +105,7 @@ class RangeRecords::Reader final : public content::BlobReader {
     BodyPart part = BodyPart::of(bytes.first(std::min<std::uint64_t>(bytes.size(), rest.size())));
     part.source = served_->source;
     if (part.source == content::Source::local)
-      deps_.on_bytes(report_.label().protocol, part.source, part.size);
+      records_.deps_.on_bytes(report_.label().protocol, part.source, part.size);
     note_part(report_, part);
     co_return part;
   }
@@ -114,14 +115,18 @@ class RangeRecords::Reader final : public content::BlobReader {
     while (!load->has_until(last_)) {
       if (load->error) co_return load->error;
       load->watchers.emplace_back(unless_canceled([this](bool) { wake(); }));
-      if (const auto error = co_await wait(deadline)) co_return error;
+      const content::Deadline look_at = std::chrono::steady_clock::now() + queue_wait_max;
+      const auto error = co_await wait(std::min(deadline, look_at));
+      if (error && (error != MirrorError::timeout || deadline <= look_at)) co_return error;
+      if (error && load->state == Load::State::queued)
+        records_.fetch_apart(loads_, load->upstream.get());
     }
     const std::uint64_t size = content_size_in(*load->record);
     if (std::exchange(size_, size).value_or(size) != size) co_return MirrorError::changed;
     co_return content::BlobInfo{size, load->record->source};
   }
 
-  const Deps& deps_;
+  RangeRecords& records_;
   std::optional<std::uint64_t> size_;
   std::vector<std::shared_ptr<Load>> loads_;
   std::uint64_t last_;
@@ -153,7 +158,7 @@ std::unique_ptr<content::BlobReader> RangeRecords::read(RangeSource source, cons
   for (; at < ahead_end && loads_.size() < range_loads_max; at += record_bytes) {
     if (!has(shared->name, {at, at})) load(shared, {at, at});
   }
-  return std::make_unique<Reader>(deps_, std::move(loads), range.last, is_miss);
+  return std::make_unique<Reader>(*this, std::move(loads), range.last, is_miss);
 }
 
 RangeRecords::Loads RangeRecords::load(const std::shared_ptr<const RangeSource>& source,
@@ -180,8 +185,21 @@ asio::awaitable<void> RangeRecords::look_up(std::shared_ptr<Load> load, Loads gr
   if (load->search.record) finish(*load, {});
   if (std::ranges::count(group, Load::State::looking, &Load::state) > 0)
     co_await sleep_for(group_wait_max);
+  fetch_missing(group);
+}
+
+void RangeRecords::fetch_apart(const Loads& loads, const content::BlobReader* upstream) {
+  for (const std::shared_ptr<Load>& load : loads) {
+    if (load->state != Load::State::queued || load->upstream.get() != upstream) continue;
+    load->state = Load::State::missing;
+    load->upstream.reset();
+  }
+  fetch_missing(loads);
+}
+
+void RangeRecords::fetch_missing(const Loads& loads) {
   std::vector<Loads> spans;
-  for (const std::shared_ptr<Load>& member : group) {
+  for (const std::shared_ptr<Load>& member : loads) {
     if (member->state != Load::State::missing) continue;
     member->state = Load::State::taken;
     if (spans.empty() || spans.back().back()->offset + record_bytes != member->offset)
@@ -199,8 +217,14 @@ asio::awaitable<void> RangeRecords::fetch(Loads span) {
   deps_.control.container_misses(true, std::nullopt);
   const auto size = co_await open_upstream(first, range);
   boost::system::error_code error = size.error();
-  for (const std::shared_ptr<Load>& load : span) load->upstream = first->upstream;
+  const std::shared_ptr<content::BlobReader> upstream = first->upstream;
   for (const std::shared_ptr<Load>& load : span) {
+    load->upstream = upstream;
+    if (!error) load->state = Load::State::queued;
+  }
+  for (const std::shared_ptr<Load>& load : span) {
+    if (load->upstream != upstream) co_return fetch_apart(span, upstream.get());
+    load->state = Load::State::taken;
     if (!error) error = co_await fill(load.get(), *size);
     if (error && load->search.has_skipped_zones) {
       load->search = {};  // a search would wait for the claim of an earlier one

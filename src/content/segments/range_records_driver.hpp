@@ -80,6 +80,10 @@ class RangeRecords {
   /// server.
   Loads load(const std::shared_ptr<const RangeSource>& source, const ByteRange& range);
   boost::asio::awaitable<void> look_up(std::shared_ptr<Load> load, Loads group);
+  /// Starts a request for each run of adjacent records that are missing.
+  void fetch_missing(const Loads& loads);
+  /// Gives a request of their own to those that wait behind other records in `upstream`.
+  void fetch_apart(const Loads& loads, const content::BlobReader* upstream);
   /// @param span  adjacent records that no node has
   boost::asio::awaitable<void> fetch(Loads span);
   /// Sets `first->upstream`, and returns the content's size.

@@ -23,6 +23,9 @@ constexpr std::uint64_t sparse_range_bytes_max = 4 * limits::MiB;
 /// overlaybd repeats a read after an error status, with a new signature, but not after a cut.
 constexpr std::uint64_t whole_range_bytes_max = limits::MiB;
 
+/// overlaybd has no other server, so a slow origin gets this multiple of `mirror.first_byte`.
+constexpr int slow_origin_factor = 3;
+
 struct BlobsError {
   unsigned status = 503;
   const char* code = "UNAVAILABLE";
@@ -57,6 +60,7 @@ class OverlaybdAnswer final : private BlobAnswer {
         upstream_(upstream),
         config_(config) {
     send_whole_up_to(whole_range_bytes_max);
+    wait_longer(slow_origin_factor * config.first_byte);
   }
 
   asio::awaitable<void> run() {

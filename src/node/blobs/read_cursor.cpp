@@ -69,7 +69,7 @@ bool ReadCursor::is_at_reserve(const SwarmProgress& progress) const {
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
   const bool is_short = policy_.lazy && (!policy_.sparse || policy_.prefetches) &&
                         has_range(RangeKind::closed) &&
-                        range_->last - range_->first < whole_answer_bytes_max;
+                        range_->last - range_->first < whole_bytes_max_;
   // Once the response head is sent, the client can no longer be told that its URL has expired.
   return is_short ? std::min(range_->last + 1, size) : offset_ + 1;
 }

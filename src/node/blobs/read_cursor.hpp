@@ -56,6 +56,8 @@ class ReadCursor {
   void release_from_reserve() { --reserve_; }
   /// The value that readable_until() must reach before the answer begins.
   [[nodiscard]] std::uint64_t needed_until(std::uint64_t size) const;
+  /// The origin is slow. From now on, only a short range has to be complete before its answer.
+  void begin_early() { whole_bytes_max_ = short_range_bytes_max; }
 
   /// Offers bytes of the blob, from `offset` on, that are in no file yet.
   /// @return true if some were buffered as the first bytes
@@ -85,6 +87,7 @@ class ReadCursor {
   std::optional<std::uint64_t> held_from_;
   std::uint64_t offset_ = 0;
   std::uint64_t reserve_ = reserve_bytes;
+  std::uint64_t whole_bytes_max_ = whole_answer_bytes_max;
   Bytes first_;  ///< the bytes at offset_, served before anything from a file
   content::Source first_source_ = content::Source::upstream;
   bool has_served_ = false;

@@ -15,6 +15,8 @@ using mirror::MirrorError;
 /// A client at ReadCursor's reserve gets a byte after half of its patience, within these bounds.
 constexpr Duration reserve_interval_min = std::chrono::milliseconds(50);
 constexpr Duration reserve_interval_max = std::chrono::seconds(1);
+/// See ReadCursor::begin_early().
+constexpr Duration whole_answer_wait_max = std::chrono::seconds(1);
 
 SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef& blob,
                          const std::optional<mirror::RangeSpec>& range,
@@ -108,7 +110,9 @@ SwarmReader::~SwarmReader() {
 }
 
 content::Async<content::BlobInfo> SwarmReader::open(content::Deadline deadline) {
+  const content::Deadline whole_by = std::chrono::steady_clock::now() + whole_answer_wait_max;
   for (;;) {
+    if (std::chrono::steady_clock::now() >= whole_by && !upstream_error()) cursor_.begin_early();
     const auto progress = current_progress();
     if (!progress) co_return progress.error();
     if (*progress != nullptr) {

@@ -1,8 +1,11 @@
 """Container starts with faulty storage, a tight cache, and `waggle rm`."""
 
+import concurrent.futures
 import threading
+import time
 
 from harness.cases import case, expect, expect_equal
+from harness.clients import HOST, http_get
 from harness.image import MIB
 from harness.mock_registry import Response
 from harness.operations.commands import run
@@ -14,17 +17,30 @@ from harness.store import allow
 SMALL_CACHE = {"cache": {"max_bytes": "16MiB"}}
 
 
-def change_once(image, offset, change):
-    """`change(response)` runs on the first response for the block at `offset`."""
+def change_once(image, offset, change, length=BLOCK):
+    """`change(response)` runs on the first response for that range."""
     once = threading.Lock()
 
     def answer(request, proceed):
         response = proceed(request)
-        if request.headers["range"] == f"bytes={offset}-{offset + BLOCK - 1}" and once.acquire(blocking=False):
+        if request.headers["range"] == f"bytes={offset}-{offset + length - 1}" and once.acquire(blocking=False):
             change(response)
         return response
 
     image.storage.filters.append(answer)
+
+
+def stall_once(image, offset, length):
+    """The first response for that range stops after one block. Returns the events (stalled, released)."""
+    stalled, released = threading.Event(), threading.Event()
+
+    def stall(at):
+        if at == BLOCK:
+            stalled.set()
+            released.wait(120)
+
+    change_once(image, offset, lambda response: setattr(response, "before_piece", stall), length)
+    return stalled, released
 
 
 def read_at(image, node, offset, length=8):
@@ -67,7 +83,76 @@ def _(context):
         expect_equal(image.fetched_bytes(), block_bytes(image.scattered_reads()), "bytes for two starts")
 
 
+@case("storage that is slower than first_byte is waited for")
+def _(context):
+    image = StreamedImage(context, 64 * MIB, has_digest=True)
+    [node] = image.cluster(1, {"mirror": {"first_byte": "3s"}}).nodes
+    image.storage.filters.append(lambda request, proceed: time.sleep(1.7) or proceed(request))
+    expect_equal(read_at(image, node, 0, 1), image.body[:1], "the first byte")
+
+
+@case("a range of 4 MiB from slow storage begins before it is complete")
+def _(context):
+    image, link = StreamedImage(context, 24 * MIB, has_digest=True), threading.Lock()
+    [node] = image.cluster(1, {"mirror": {"first_byte": "2s"}}).nodes
+    read_at(image, node, 0, 1)
+
+    def cross_link(_):
+        with link:
+            time.sleep(0.45)
+
+    def answer(request, proceed):
+        response = proceed(request)
+        response.before_piece = cross_link
+        return response
+
+    image.storage.filters.append(answer)
+    expect(read_at(image, node, 16 * MIB, 4 * MIB) == image.body[16 * MIB:20 * MIB], "wrong bytes")
+
+
+@case("a range whose body stalls is requested again")
+def _(context):
+    image = StreamedImage(context, 24 * MIB, has_digest=True)
+    [node] = image.cluster(1, {**SMALL_CACHE, "upstream": {"idle_timeout": "2s"}}).nodes
+    read_at(image, node, 0, 1)
+    stalled, released = stall_once(image, 8 * MIB, 2 * MIB)
+    try:
+        expect(read_at(image, node, 8 * MIB, 2 * MIB) == image.body[8 * MIB:10 * MIB], "wrong bytes")
+    finally:
+        released.set()
+    expect(stalled.is_set(), "no response has stalled")
+
+
+@case("peers get a layer that was pulled while a container read it")
+def _(context):
+    image = StreamedImage(context, 64 * MIB, has_digest=True)
+    first, second = image.cluster(2).nodes
+    image.start(first, image.scattered_reads(1))
+    expect_equal(http_get(f"{first.mirror}{image.path}?ns={HOST}", {}, 60).status, 200, "the pull")
+    image.wait_complete(first)
+    image.start(second, image.scattered_reads(1))
+    image.storage.filters.append(lambda request, proceed: Response(503))
+    expect_equal(read_at(image, second, 45 * MIB), image.body[45 * MIB:45 * MIB + 8], "the bytes in an outage")
+
+
 for name, style in STYLES.items():
+    @case(f"a short read does not wait for another reader's long request, for {name}")
+    def _(context, style=style):
+        image = StreamedImage(context, 24 * MIB, **style)
+        [node] = image.cluster(1, {**SMALL_CACHE, "upstream": {"idle_timeout": "5m"}}).nodes
+        read_at(image, node, 0, 1)
+        stalled, released = stall_once(image, 9 * MIB, 4 * MIB)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            long_read = pool.submit(read_at, image, node, 9 * MIB, 4 * MIB)
+            try:
+                expect(stalled.wait(60), "no response has stalled")
+                expect_equal(read_at(image, node, 12 * MIB), image.body[12 * MIB:12 * MIB + 8], "the short read")
+            finally:
+                released.set()
+            expect(long_read.result() == image.body[9 * MIB:13 * MIB], "wrong bytes in the long read")
+        ranges = [request.headers["range"] for request in image.storage.requests]
+        expect(f"bytes={12 * MIB}-{12 * MIB + BLOCK - 1}" in ranges, f"no request for the short read's block: {ranges}")
+
     @case(f"a request that hangs is sent again, for {name}")
     def _(context, style=style):
         image, released = StreamedImage(context, 24 * MIB, **style), threading.Event()
@@ -87,6 +172,7 @@ for name, style in STYLES.items():
         totals = []
         for removes in (False, False, True):
             if removes:
+                wait_for(lambda: image.storage.endpoint in node.waggle("ls", "--names").stdout, 30, "the layer is listed")
                 run(node, "rm", image.signed_url())
             expect(read_at(image, node, 21 * MIB, 3 * MIB) == image.body[21 * MIB:24 * MIB], "wrong bytes")
             totals.append(round(image.fetched_bytes() / (3 * MIB)))
