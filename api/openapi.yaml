@@ -996,6 +996,7 @@ components:
         damaged_files: { type: integer, description: that wait for a good copy }
         volume: { type: string, description: on the unix socket only }
         site: { type: string, description: "the parameter with which a repeated mount gets this volume; on the unix socket only" }
+        unwatched: { type: boolean, description: "present in the list for the caller's own links that waggled cannot see; the caller releases those that were deleted" }
         path: { type: string, description: "of the tree to attach; on the unix socket only" }
     History:
       type: object

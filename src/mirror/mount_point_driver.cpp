@@ -7,13 +7,20 @@
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
+#include <climits>
+#include <csignal>
 #include <filesystem>
 #include <system_error>
 #include <thread>
@@ -26,6 +33,8 @@ constexpr unsigned long read_only_mount_flags = MS_RDONLY | MS_NOSUID | MS_NODEV
 constexpr long open_tree_call = 428, move_mount_call = 429;
 constexpr unsigned clones_tree = 1, moves_between_descriptors = 0x44, moves_beneath = 0x200;
 constexpr auto lookup_time_max = std::chrono::milliseconds(500);
+constexpr int link_check_milliseconds_max = 1000;
+constexpr int inherited_descriptors_max = 1024;
 
 /// Needs Linux 6.5. @return false, with errno set
 bool mount_beneath(int source, int target) {
@@ -49,9 +58,7 @@ std::string descriptor_path(const Descriptor& descriptor) {
 
 /// In a user namespace, a remount must repeat the flags that the mount has.
 unsigned long inherited_mount_flags(const std::string& path) {
-  struct statvfs status {};
-  if (::statvfs(path.c_str(), &status) != 0) return 0;
-  return (status.f_flag & ST_NOEXEC) != 0 ? MS_NOEXEC : 0;
+  return is_noexec(path) ? MS_NOEXEC : 0;
 }
 
 /// The tree of a volume is volumes/ID/tree in a data directory.
@@ -62,7 +69,51 @@ bool is_volume_tree(const std::filesystem::path& path) {
          folder.parent_path().filename() == "volumes";
 }
 
+/// For a child process. Writes one byte for each link: 1 if it is deleted.
+[[noreturn]] void report_deleted_links(const std::vector<VolumeLink>& links, int output) {
+  // A hung child must not keep the command's output open.
+  for (int inherited = 0; inherited < inherited_descriptors_max; ++inherited) {
+    if (inherited != output) ::close(inherited);
+  }
+  for (const VolumeLink& link : links) {
+    const auto point = MountPoint::open(link.directory, MountPoint::Parents::existing);
+    const bool is_deleted =
+        point && point->is_at_site(link.site) && !point->may_have_link_to(link.volume);
+    if (::write(output, &is_deleted, 1) != 1) break;
+  }
+  ::_exit(0);
+}
+
 }  // namespace
+
+bool is_noexec(const std::string& path) {
+  struct statvfs status {};
+  return ::statvfs(path.c_str(), &status) == 0 && (status.f_flag & ST_NOEXEC) != 0;
+}
+
+// A thread that waits for a FUSE server would keep the command from ending, so a child looks.
+std::vector<std::string> find_deleted_links(const std::vector<VolumeLink>& links) {
+  std::vector<std::string> volumes;
+  std::array<int, 2> ends{};
+  if (links.empty() || ::pipe2(ends.data(), O_CLOEXEC) != 0) return volumes;
+  const Descriptor answers(ends[0]);
+  const pid_t child = ::fork();
+  if (child == 0) report_deleted_links(links, ends[1]);
+  ::close(ends[1]);
+  if (child < 0) return volumes;
+  for (const VolumeLink& link : links) {
+    pollfd readable{answers.get(), POLLIN, 0};
+    if (::poll(&readable, 1, link_check_milliseconds_max) != 1) {
+      ::kill(child, SIGKILL);
+      return volumes;
+    }
+    bool is_deleted = false;
+    if (::read(answers.get(), &is_deleted, 1) != 1) break;
+    if (is_deleted) volumes.push_back(link.volume);
+  }
+  ::waitpid(child, nullptr, 0);
+  return volumes;
+}
 
 ModelResult<void> check_outside_volumes(const std::string& path) {
   namespace fs = std::filesystem;
@@ -168,7 +219,35 @@ std::string MountPoint::missing_volume() const {
 std::string MountPoint::site() const {
   struct stat status {};
   if (::fstat(parent_.get(), &status) != 0) return {};
-  return std::to_string(status.st_dev) + "-" + std::to_string(status.st_ino);
+  struct statfs file_system {};
+  const bool is_tmpfs =
+      ::fstatfs(parent_.get(), &file_system) == 0 && file_system.f_type == TMPFS_MAGIC;
+  return std::to_string(status.st_dev) + "-" + std::to_string(status.st_ino) +
+         std::string(is_tmpfs ? tmpfs_site_suffix : "");
+}
+
+bool MountPoint::is_at_site(const std::string& other) const {
+  const std::string own = site();
+  return !own.empty() && (own == other || own == other + std::string(tmpfs_site_suffix));
+}
+
+bool MountPoint::may_have_link_to(const std::string& volume) const {
+  namespace fs = std::filesystem;
+  const auto may_be_link = [&volume](const fs::path& path) {
+    // fs::read_symlink() calls lstat first, which hangs if the entry is a hung mount point.
+    std::array<char, PATH_MAX + 1> target{};
+    if (::readlink(path.c_str(), target.data(), PATH_MAX) < 0)
+      return errno != EINVAL && errno != ENOENT;
+    return fs::path(target.data()).parent_path().filename() == volume;
+  };
+  const fs::path parent = descriptor_path(parent_);
+  if (may_be_link(parent / name_)) return true;
+  std::error_code error;
+  for (fs::directory_iterator entry(parent, error), end; !error && entry != end;
+       entry.increment(error)) {
+    if (may_be_link(entry->path())) return true;
+  }
+  return static_cast<bool>(error);
 }
 
 std::string MountPoint::exposure_warning() const {

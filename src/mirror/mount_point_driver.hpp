@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -19,6 +21,23 @@ namespace waggle::mirror {
 
 /// Why a link to a volume that this node does not list is left alone.
 [[nodiscard]] ModelError foreign_link_error(const std::string& path);
+
+/// True if the path's file system is mounted with noexec.
+[[nodiscard]] bool is_noexec(const std::string& path);
+
+/// The end of a site on a tmpfs, whose links do not outlast a reboot.
+inline constexpr std::string_view tmpfs_site_suffix = "-tmpfs";
+
+struct VolumeLink {
+  std::string volume;
+  std::string directory;
+  std::string site;  ///< from MountPoint::site(), when the link was made
+};
+
+/// The volumes whose link is certainly gone: the caller sees the directory in which it was made,
+/// and nothing there links to the volume. Returns what it has found so far if a file system gives
+/// no answer for a second. Forks, so the caller should have no other threads.
+[[nodiscard]] std::vector<std::string> find_deleted_links(const std::vector<VolumeLink>& links);
 
 class MountPoint {
  public:
@@ -39,6 +58,10 @@ class MountPoint {
   [[nodiscard]] std::string missing_volume() const;
   /// The device and inode of its parent, which differ between two private /tmp. Empty if unknown.
   [[nodiscard]] std::string site() const;
+  /// True if site() has returned this for the same parent. Older releases add no suffix.
+  [[nodiscard]] bool is_at_site(const std::string& other) const;
+  /// False only if its parent can be read, and has no link to the volume under any name.
+  [[nodiscard]] bool may_have_link_to(const std::string& volume) const;
   /// Empty, unless it is a directory whose mode keeps other users out, which a mount does not.
   [[nodiscard]] std::string exposure_warning() const;
   /// Fails unless it is missing or an empty directory.

@@ -17,6 +17,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,6 +32,10 @@ using Sizes = std::map<Digest, std::uint64_t>;
 
 constexpr std::size_t events_bytes = 64 * 1024;
 constexpr std::uint32_t gone_mask = IN_DELETE_SELF | IN_MOVE_SELF | IN_IGNORED | IN_UNMOUNT;
+
+/// Written by deploy/systemd/bind-store.sh: a link to the store, and the store's bind mount.
+constexpr const char* bound_store_source = "/run/waggle-containerd/source";
+constexpr const char* bound_store = "/run/waggle-containerd/store";
 
 struct Change {
   std::uint32_t mask = 0;
@@ -48,7 +53,16 @@ Change read_change(const char* buffer, std::size_t& at) {
   return {mask, name_size > 0 ? std::string(name) : std::string()};
 }
 
-std::string blobs_in(const std::string& root) { return root + "/blobs/sha256"; }
+std::string blobs_in(const std::string& root) {
+  return ContentStoreDriver::reachable_path(root) + "/blobs/sha256";
+}
+
+/// Zeros if the directory cannot be reached.
+std::pair<dev_t, ino_t> directory_identity(const std::string& directory) {
+  struct stat status {};
+  if (::stat(directory.c_str(), &status) != 0) return {};
+  return {status.st_dev, status.st_ino};
+}
 
 /// nullopt for names that are no digest: containerd has none, other programs might.
 std::optional<Digest> digest_of(const std::string& name) {
@@ -96,11 +110,11 @@ std::optional<Sizes> scan(const std::string& directory) {
 }  // namespace
 
 struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriver::State> {
-  State(asio::any_io_executor executor_in, asio::any_io_executor workers_in, std::string root,
+  State(asio::any_io_executor executor_in, asio::any_io_executor workers_in, std::string root_in,
         Callbacks callbacks_in)
       : executor(std::move(executor_in)),
         workers(std::move(workers_in)),
-        directory(blobs_in(root)),
+        root(std::move(root_in)),
         callbacks(std::move(callbacks_in)),
         timer(executor),
         events(executor) {}
@@ -110,6 +124,7 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
     while (self->alive) {
       if (self->open_watch()) {
         self->tell("");
+        self->check_identity_later();
         co_await follow(self);
         boost::system::error_code ignored;
         self->events.close(ignored);
@@ -123,7 +138,27 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
     }
   }
 
+  /// inotify reports nothing when a directory further up is renamed, mounted or unmounted.
+  void check_identity_later() {
+    timer.expires_after(look_interval);
+    on_timer(timer, [self = shared_from_this(),
+                     watch = watch_count](boost::system::error_code error) {
+      if (error || !self->alive) return;
+      post_task(self->workers, [self, watch] {
+        post_task(self->executor, [self, watch, found = directory_identity(blobs_in(self->root))] {
+          if (!self->events.is_open() || watch != self->watch_count) return;
+          if (found == self->identity) return self->check_identity_later();
+          boost::system::error_code ignored;
+          self->events.close(ignored);
+        });
+      });
+    });
+  }
+
   bool open_watch() {
+    const std::string directory = blobs_in(root);
+    identity = directory_identity(directory);
+    ++watch_count;
     Descriptor descriptor(::inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
     // containerd writes elsewhere and renames: what is created here otherwise is not complete.
     const auto wanted = IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM | IN_MODIFY | IN_CLOSE_WRITE |
@@ -178,13 +213,13 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
       return;
     }
     suspects.erase(*digest);
-    set(*digest, size_of(directory, *digest));
+    set(*digest, size_of(blobs_in(root), *digest));
   }
 
   void verify(const Digest& digest) {
     post_task(workers, [self = shared_from_this(), digest, change = change_count] {
       post_task(self->executor, [self, digest, change,
-                                 size = verified_size(self->directory, digest)] {
+                                 size = verified_size(blobs_in(self->root), digest)] {
         const auto suspect = self->suspects.find(digest);
         if (!self->alive || !size || suspect == self->suspects.end() || suspect->second != change)
           return;
@@ -209,7 +244,7 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
   void rescan() {
     touched.clear();
     post_task(workers, [self = shared_from_this()] {
-      auto found = scan(self->directory);
+      auto found = scan(blobs_in(self->root));
       post_task(self->executor, [self, found = std::move(found)]() mutable {
         if (self->alive && found) self->replace(std::move(*found));
       });
@@ -236,7 +271,9 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
 
   asio::any_io_executor executor;
   asio::any_io_executor workers;
-  std::string directory;
+  std::string root;
+  std::pair<dev_t, ino_t> identity;  ///< of the watched directory
+  std::uint64_t watch_count = 0;
   Callbacks callbacks;
   asio::steady_timer timer;
   asio::posix::stream_descriptor events;
@@ -262,6 +299,14 @@ ContentStoreDriver::~ContentStoreDriver() {
 }
 
 void ContentStoreDriver::start() { spawn(state_->executor, State::run(state_)); }
+
+std::string ContentStoreDriver::reachable_path(const std::string& root) {
+  struct stat status {};
+  if (::stat(root.c_str(), &status) == 0 || errno != EACCES) return root;
+  std::error_code error;
+  const auto source = std::filesystem::read_symlink(bound_store_source, error);
+  return !error && source / "" == std::filesystem::path(root) / "" ? bound_store : root;
+}
 
 Result<BlobHandle> ContentStoreDriver::open_blob(const std::string& root, const Digest& digest) {
   return BlobFile::open(posix_file_ops(), blobs_in(root) + "/" + digest.hex(),

@@ -42,7 +42,11 @@ class ContentStoreDriver {
 
   void start();
 
-  /// Thread-safe. Errors: not_found, denied (needs CAP_DAC_READ_SEARCH), io.
+  /// `root`, or if this process may not enter that, the bind mount of it that
+  /// waggled-containerd.service keeps. Thread-safe.
+  [[nodiscard]] static std::string reachable_path(const std::string& root);
+
+  /// Thread-safe. Errors: not_found, denied, io.
   [[nodiscard]] static Result<BlobHandle> open_blob(const std::string& root, const Digest& digest);
 
  private:

@@ -8,6 +8,10 @@ namespace waggle::cli {
 /// The API's target that confirms or releases a volume.
 [[nodiscard]] std::string volume_target(const std::string& id);
 
+/// Ends the caller's mounts whose links were deleted where waggled cannot see them. Prints nothing;
+/// after a failure the mounts stay.
+void release_deleted_links(const Options& options);
+
 /// Has waggled fetch `command.what`, and attaches its files at `command.mount`. Without a name,
 /// lists the mounts.
 [[nodiscard]] int run_mount(const Options& options, NodeCommandOptions command);

@@ -4,6 +4,7 @@
 
 #include "base/user_text.hpp"
 #include "cli/commands/progress_table.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
@@ -13,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <vector>
 
@@ -21,6 +23,9 @@ namespace {
 
 using MountJson = nlohmann::ordered_json;
 using mirror::MountPoint;
+
+/// waggled takes up to 2 s to list the mounts while a file system hangs.
+constexpr std::chrono::seconds link_listing_time_max{3};
 
 int mount_failed(const mirror::ModelError& error) {
   print_error(error.message);
@@ -60,12 +65,12 @@ MountJson mount_shown_at(const MountJson& listing, const MountPoint& point) {
 }
 
 /// The records with this path, except the links that processes still have there, as another job
-/// does in its private /tmp. @param site  of the caller's own directory; may be empty
+/// does in its private /tmp. @param point  the caller's own directory
 std::vector<MountJson> mounts_left_at(const MountJson& listing, const std::string& directory,
-                                      const std::string& site) {
+                                      const mirror::ModelResult<MountPoint>& point) {
   std::vector<MountJson> mounts;
   for (const MountJson& mount : listing.at("mounts")) {
-    const bool is_own = !site.empty() && mount.value("site", "") == site;
+    const bool is_own = point && point->is_at_site(mount.value("site", ""));
     if (mount.value("directory", "") == directory &&
         (is_own || !mirror::find_link_user(directory, mount.value("path", ""))))
       mounts.push_back(mount);
@@ -229,9 +234,8 @@ int unmount_here(const Options& options, const std::string& directory) {
     if (const auto removed = point->detach(); !removed) return mount_failed(removed.error());
   }
   const MountJson shown = point ? mount_shown_at(*listing, *point) : MountJson();
-  const auto mounts = shown.is_null()
-                          ? mounts_left_at(*listing, directory, point ? point->site() : "")
-                          : std::vector<MountJson>(1, shown);
+  const auto mounts = shown.is_null() ? mounts_left_at(*listing, directory, point)
+                                      : std::vector<MountJson>(1, shown);
   if (mounts.empty() && point && !point->missing_volume().empty())
     return mount_failed(mirror::foreign_link_error(directory));
   if (mounts.empty() && !is_stale)
@@ -266,7 +270,27 @@ std::string volume_target(const std::string& id) {
   return "/api/v1/mounts?volume=" + mirror::encode_component(id);
 }
 
+void release_deleted_links(const Options& options) {
+  if (options.api.starts_with("http://")) return;
+  const auto deadline = std::chrono::steady_clock::now() + link_listing_time_max;
+  const auto is_late = [deadline] { return std::chrono::steady_clock::now() > deadline; };
+  const auto listing = api_object(call_api(options.api, "GET", "/api/v1/mounts", {}, is_late));
+  if (!listing) return;
+  std::vector<mirror::VolumeLink> links;
+  for (const MountJson& mount : listing->value("mounts", MountJson::array())) {
+    if (mount.contains("unwatched"))
+      links.push_back(
+          {mount.value("volume", ""), mount.value("directory", ""), mount.value("site", "")});
+  }
+  mirror::MountUsers deleted;
+  for (const std::string& id : mirror::find_deleted_links(links)) deleted[id] = std::nullopt;
+  for (const auto& [id, process] : mirror::find_mount_users(deleted)) {
+    if (!process && !call_api(options.api, "DELETE", volume_target(id))) return;
+  }
+}
+
 int run_mount(const Options& options, NodeCommandOptions command) {
+  release_deleted_links(options);
   if (command.what.empty())
     return show_reply(options, fetch(options, "/api/v1/mounts"), print_mounts);
   command.mount = mirror::mount_path_of(command.mount);
@@ -295,6 +319,10 @@ int run_mount(const Options& options, NodeCommandOptions command) {
   }
   auto mount = place_volume(options, command, point, job->value("volume", ""));
   if (mount && job->contains("warning")) (*mount)["warning"] = job->at("warning");
+  if (mount && mirror::is_noexec(command.mount))
+    print_error(
+        "warning: programs and libraries do not run from this mount, because waggled's "
+        "node.data_dir is on a noexec file system; copy them with `waggle get`");
   return show_mounted(options, mount);
 }
 

@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/commands/job_verbs.hpp"
+#include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
@@ -292,6 +293,7 @@ int run_node_command(const Options& options, const std::string& verb,
     print_error(problem);
     return exit_usage;
   }
+  if (verb != "unpin") release_deleted_links(options);
   const bool removes_blob = verb == "rm" && is_blob_to_remove(options, command);
   if (is_local && removes_blob) return run_rm(options, command.what);
   if (is_local && verb != "rm" && command.mount.empty() && !names_model(command.what) &&

@@ -97,6 +97,7 @@ int get_publication(const Options& options, const GetOptions& get) {
   };
   if (const auto outside = mirror::check_outside_volumes(directory); !outside)
     return failed(outside.error().message);
+  release_deleted_links(options);
   catch_interruption();
   // The number keeps this volume apart from those of other commands.
   const std::string place =

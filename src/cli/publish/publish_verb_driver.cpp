@@ -3,6 +3,7 @@
 
 #include "base/user_text.hpp"
 #include "cli/arguments.hpp"
+#include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/publish/local_tree_driver.hpp"
@@ -125,6 +126,7 @@ int run_publish(const Options& options, const PublishOptions& publish) {
     if (options.json) print_json({{"name", name->name}, {"state", "failed"}});
     return exit_failed;
   };
+  release_deleted_links(options);
   auto tree = scan_with_progress(options, publish);
   if (!tree) print_error(tree.error().message);
   if (!tree) return failed();

@@ -117,6 +117,7 @@ struct DoctorFacts {
   bool is_disk_full = false;     ///< that is the reason
   std::string disk_state = "healthy";
   bool is_disk_readable = true;
+  bool is_data_dir_noexec = false;
   std::string missing_mount;  ///< a mount point above data_dir where nothing is mounted
   std::uint64_t disk_free_bytes = 0, min_free_bytes = 0;
   std::uint64_t cache_bytes = 0, cache_max_bytes = 0;

@@ -3,7 +3,9 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "cache/io/content_store_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "mirror/mount_point_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
 #include <array>
@@ -52,12 +54,13 @@ ContentStoreFact inspect_content_store(const std::string& path) {
   using State = ContentStoreFact::State;
   ContentStoreFact store;
   store.path = path;
+  const std::string reachable = cache::ContentStoreDriver::reachable_path(path);
   // containerd creates ingest/ when it starts, and blobs/ with the first blob.
   for (const auto& [directory, state] :
        {std::pair("/blobs/sha256", State::usable), std::pair("/ingest", State::usable),
         std::pair("", State::empty)}) {
     std::error_code error;
-    const std::filesystem::directory_iterator listing(path + directory, error);
+    const std::filesystem::directory_iterator listing(reachable + directory, error);
     if (error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory)
       continue;
     store.state = error ? State::unreadable : state;
@@ -75,7 +78,9 @@ ContentStoreFact find_content_store(const std::string& path) {
   if (store.state == ContentStoreFact::State::usable) return store;
   for (const char* root : usual_containerd_roots) {
     const std::string other = std::string(root) + "/io.containerd.content.v1.content";
-    if (inspect_content_store(other).state == ContentStoreFact::State::usable)
+    const auto state = inspect_content_store(other).state;
+    if (state == ContentStoreFact::State::usable ||
+        (state == ContentStoreFact::State::unreadable && store.found_at.empty()))
       store.found_at = other;
   }
   return store;
@@ -97,6 +102,7 @@ boost::asio::awaitable<void> add_disk_facts(DataStore* store, DiskStatus status,
   struct Found {
     std::optional<std::uint64_t> free_bytes;
     std::optional<std::string> missing_mount;
+    bool is_noexec = false;
   };
   const auto found = std::make_shared<Found>();
   const auto inspect = [found, &files = store->files()] {
@@ -105,6 +111,7 @@ boost::asio::awaitable<void> add_disk_facts(DataStore* store, DiskStatus status,
     ::unlink(probe.c_str());
     if (const auto disk = files.disk_stats()) found->free_bytes = disk->free_bytes;
     found->missing_mount = missing_mount_of(files.data_dir());
+    found->is_noexec = mirror::is_noexec(files.data_dir());
     return written;
   };
   facts->data_dir_problem = status.problem;
@@ -119,6 +126,7 @@ boost::asio::awaitable<void> add_disk_facts(DataStore* store, DiskStatus status,
     facts->data_dir_problem = written ? "" : written.error().message();
   facts->is_disk_full = is_disk_full(written.error());
   facts->disk_free_bytes = found->free_bytes.value_or(facts->disk_free_bytes);
+  facts->is_data_dir_noexec = found->is_noexec;
   facts->missing_mount = found->missing_mount.value_or("");
 }
 

@@ -29,6 +29,14 @@ Finding judge_data_dir(const DoctorFacts& facts) {
                                         : "; this node serves only what peers and origins have"),
             "check the disk with `dmesg`; waggled uses it again as soon as it works"};
   }
+  if (facts.data_dir_problem.empty() && facts.is_data_dir_noexec) {
+    return {
+        Level::warn, "data_dir",
+        facts.data_dir +
+            " is on a noexec file system, so programs and libraries do not run from `waggle mount`",
+        "if they should, mount that file system with the option exec or move node.data_dir; then "
+        "restart waggled and mount them again"};
+  }
   if (facts.data_dir_problem.empty())
     return {Level::ok, "data_dir", facts.data_dir + " is writable", ""};
   const std::string what = "cannot write to " + facts.data_dir + ": " + facts.data_dir_problem;
@@ -51,6 +59,12 @@ Finding judge_disk(const DoctorFacts& facts) {
           free_space_advice(facts) + (facts.is_disk_full ? "" : ", or lower cache.min_free")};
 }
 
+/// waggled-containerd.service does not read waggle.yaml.
+std::string store_variable_advice(const std::string& path) {
+  return "under systemd, put WAGGLE_CACHE_CONTAINERD_CONTENT_STORE=" + path +
+         " into /etc/default/waggled";
+}
+
 Finding judge_content_store(const DoctorFacts& facts) {
   using State = DoctorFacts::ContentStore::State;
   const auto& store = facts.content_store;
@@ -62,8 +76,11 @@ Finding judge_content_store(const DoctorFacts& facts) {
   if (store.state == State::usable) return {Level::ok, "store", subject + " is readable", ""};
   if (store.state == State::unreadable) {
     return {Level::warn, "store", subject + " cannot be read (" + store.problem + ")" + effect,
-            "give waggled read access (CAP_DAC_READ_SEARCH), or set "
-            "cache.containerd.content_store to \"\"; then restart waggled"};
+            (store.is_default ? "under systemd," : store_variable_advice(store.path) + " and") +
+                " check `systemctl status waggled-containerd`; elsewhere, set "
+                "cache.containerd.content_store to a bind mount of the store that waggled's user "
+                "can read" +
+                turn_off};
   }
   // Many machines have no containerd, and nobody changes the default there.
   if (store.state == State::missing && store.is_default && store.found_at.empty())
@@ -75,7 +92,7 @@ Finding judge_content_store(const DoctorFacts& facts) {
           "set cache.containerd.content_store (Helm: containerd.contentStore) to " +
               (store.found_at.empty()
                    ? "the directory io.containerd.content.v1.content in containerd's root"
-                   : store.found_at) +
+                   : store.found_at + " (" + store_variable_advice(store.found_at) + ")") +
               turn_off};
 }
 

@@ -6,14 +6,29 @@
 
 #include <sys/stat.h>
 
+#include <cstdlib>
 #include <ctime>
 #include <filesystem>
 
 namespace waggle::node {
+namespace {
+
+/// In the kernel's format; empty if unknown. The unit hides /proc/sys, and passes systemd's %b,
+/// which has no dashes.
+std::string current_boot_id() {
+  constexpr std::size_t digit_count = 32;
+  if (const auto id = read_file("/proc/sys/kernel/random/boot_id", 64)) return *id;
+  const char* const passed = std::getenv("BOOT_ID");
+  std::string id = passed != nullptr ? passed : "";
+  if (id.size() != digit_count) return {};
+  for (const std::size_t at : {8U, 13U, 18U, 23U}) id.insert(at, 1, '-');
+  return id + "\n";
+}
+
+}  // namespace
 
 void note_boot(MountRecord& record) {
-  const auto id = read_file("/proc/sys/kernel/random/boot_id", 64);
-  record.boot_id = id ? *id : "";
+  record.boot_id = current_boot_id();
   timespec uptime{};
   ::clock_gettime(CLOCK_BOOTTIME, &uptime);
   record.uptime_seconds = static_cast<std::uint64_t>(uptime.tv_sec);

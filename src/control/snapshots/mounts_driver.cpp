@@ -186,7 +186,9 @@ void Mounts::load(Snapshots& snapshots) {
     if (!mirror::is_lower_hex(id, 2 * volume_id_bytes)) continue;
     const auto text = read_file(record_of(id), limits::MiB, PipeTimeouts{});
     const auto record = text ? MountRecord::decode(*text) : std::nullopt;
-    if (record && (record->kind == "link" || !has_rebooted_since(*record))) {
+    const auto site = read_file(site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
+    const bool is_on_tmpfs = site && site->ends_with(mirror::tmpfs_site_suffix);
+    if (record && ((record->kind == "link" && !is_on_tmpfs) || !has_rebooted_since(*record))) {
       restore(id, *record, snapshots);
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {

@@ -133,6 +133,7 @@ SnapshotRoutes::Answer SnapshotRoutes::show_reports(const ops::ApiRequest* reque
 SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* request) {
   Mounts& mounts = deps_.cache.mounts();
   co_await mounts.sweep();
+  const auto unwatched = mounts.table().unwatched_links(request->caller.user());
   MountJson list = MountJson::array();
   for (const auto& [id, volume] : mounts.all()) {
     const bool is_own = request->may_act_for(volume.record.user);
@@ -140,8 +141,9 @@ SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* reques
                            std::ranges::any_of(volume.snapshots, [&](const SnapshotPtr& one) {
                              return request->redact.hides_name(one->pin.name);
                            });
-    if (!volume.record.kind.empty() && (is_own || !is_hidden))
-      list.push_back(mount_json(mounts, id, is_own));
+    if (volume.record.kind.empty() || (!is_own && is_hidden)) continue;
+    list.push_back(mount_json(mounts, id, is_own));
+    if (is_own && unwatched.contains(id)) list.back()["unwatched"] = true;
   }
   std::stable_sort(list.begin(), list.end(), [](const MountJson& a, const MountJson& b) {
     return a["directory"] < b["directory"];

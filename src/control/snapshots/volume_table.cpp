@@ -147,6 +147,21 @@ std::set<std::string> VolumeTable::snapshot_ids() const {
   return ids;
 }
 
+std::set<std::string> VolumeTable::unwatched_links(std::optional<std::uint32_t> user) const {
+  std::set<std::string> changing;
+  for (const auto& [id, volume] : volumes_) {
+    if (volume.record.kind == "detaching") changing.insert(volume.record.directory);
+  }
+  std::set<std::string> ids;
+  for (const auto& [id, volume] : volumes_) {
+    const MountRecord& record = volume.record;
+    if (record.kind == "link" && record.user == user && record.parent_inode == 0 &&
+        volume.site != id && !changing.contains(record.directory))
+      ids.insert(id);
+  }
+  return ids;
+}
+
 Volume* VolumeTable::find(const std::string& id) {
   const auto found = volumes_.find(id);
   return found == volumes_.end() ? nullptr : &found->second;

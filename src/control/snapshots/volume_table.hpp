@@ -102,6 +102,9 @@ class VolumeTable {
   [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory,
                                                   const std::string& site = {}) const;
   [[nodiscard]] std::set<std::string> snapshot_ids() const;
+  /// The user's links that waggled has never seen, so that only a command can notice their end.
+  /// Without those whose site is unknown, and those that `--replace` may be about to make.
+  [[nodiscard]] std::set<std::string> unwatched_links(std::optional<std::uint32_t> user) const;
 
  private:
   [[nodiscard]] Volume* find(const std::string& id);

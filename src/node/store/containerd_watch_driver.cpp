@@ -44,8 +44,8 @@ void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& ex
       return logger(LogModule::cache).info("sharing containerd's content store {}", root);
     logger(LogModule::cache)
         .warn(
-            "cannot share containerd's content store {}: {}; correct "
-            "cache.containerd.content_store, or set it to \"\" on a node without containerd",
+            "cannot share containerd's content store {}: {}; `waggle doctor` says how to give "
+            "waggled access. Set cache.containerd.content_store to \"\" to share nothing",
             root, problem);
   };
   content_store_ = std::make_unique<cache::ContentStoreDriver>(

@@ -74,9 +74,11 @@ def _(context):
     ids = [command.result()["volume"] for command in commands]
     restart([node])
     ids.append(run_json(node, "mount", MODEL, path, prefix=views[2].prefix)["volume"])
-    os.remove(views[1].root + path)
     expect_equal([run_json(node, "mount", MODEL, path, prefix=view.prefix)["volume"] for view in views], ids,
                  "the volumes of repeated mounts")
+    os.remove(views[1].root + path)
+    run(node, "mount", MODEL, path, prefix=views[1].prefix)
+    expect_equal(len(run_json(node, "mount")["mounts"]), 3, "the mounts after a deleted link was made again")
     for status in (0, 1):
         run(node, "umount", path, prefix=views[0].prefix, status=status)
         expect_equal([hashes_in(f"{view.root}{path}/") for view in views[1:]], [hashes_of(repo)] * 2, "the others' files")
