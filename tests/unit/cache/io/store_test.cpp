@@ -366,6 +366,7 @@ TEST_SUITE("cache/store_driver") {
       return scratch.data() + "/blobs/sha256/" + blob.digest.hex().substr(0, 2) + "/" +
              blob.digest.hex();
     };
+    fs::permissions(blob_path(shortened), fs::perms::owner_write, fs::perm_options::add);
     fs::resize_file(blob_path(shortened), 4999);
     fs::resize_file(scratch.data() + "/midstates/" + other.digest.hex(), 40);
     const auto store = open_real(scratch);
