@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """`./dev test [name]`: Meson's tests (case by case where they are doctest programs), then the end-to-end
-cases; the ten slowest, the retries, and one last line `N passed, N failed`."""
+cases; the ten slowest, the retries, the skips by reason, and one last line `N passed, N failed`."""
 
 import argparse
+import collections
 import concurrent.futures
 import dataclasses
 import html
@@ -169,6 +170,15 @@ def show_failure(case):
     sys.stdout.flush()
 
 
+def show_skips(cases):
+    """A skipped test program is listed by name, because its details are its whole output."""
+    reasons = collections.Counter(case.details if ": " in case.name else case.name for case in cases if case.status == "skipped")
+    if reasons:
+        print(f"skipped: {reasons.total()}")
+    for reason, count in reasons.most_common():
+        print(f"  {count:4}  {reason}")
+
+
 def run_e2e(*arguments):
     with tempfile.NamedTemporaryFile("r", suffix=".json") as report:
         subprocess.run([sys.executable, os.path.join(ROOT, "tests", "e2e", "run.py"), "--json", report.name,
@@ -287,15 +297,15 @@ def main():
     if not options.no_e2e:
         retries = [case.name for case in cases for _ in range(case.retries)]
         print(f"retries: {len(retries)}", *retries, sep="\n  ")
+    show_skips(cases)
     if failures := [case.name for case in cases if case.status == "failed"]:
         print("failed:", *failures, sep="\n  ")
-    count = {status: sum(case.status == status for case in cases) for status in ("passed", "failed", "skipped")}
+    count = {status: sum(case.status == status for case in cases) for status in ("passed", "failed")}
     if not count["passed"] + count["failed"]:
-        print(f"no test matches {options.name!r}" if options.name else "no test was run")
+        print(f"no test matches {options.name!r}" if options.name and not cases else "no test was run")
         print("0 passed, 0 failed")
         return 1
-    skipped = f", {count['skipped']} skipped" if count["skipped"] else ""
-    print(f"{count['passed']} passed, {count['failed']} failed{skipped}")
+    print(f"{count['passed']} passed, {count['failed']} failed")
     return 1 if count["failed"] else 0
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the end-to-end cases: `run.py [name] [options]`; one PASS, FAIL or SKIP line each, and then the retries."""
+"""Runs the end-to-end cases: `run.py [name] [options]`; one PASS, FAIL or SKIP line each, then skips and retries."""
 
 import argparse
 import importlib
@@ -82,6 +82,7 @@ def main():
         with open(options.json, "w") as file:
             json.dump(results, file)
     else:
+        print(f"skipped: {sum(result['status'] == 'skipped' for result in results)}")
         print(f"retries: {len(retries)}", *retries, sep="\n  ")
     return 1 if any(result["status"] == "failed" for result in results) else 0
 

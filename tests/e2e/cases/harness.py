@@ -153,7 +153,6 @@ def _(context):
 
 @case("a private containerd pulls and unpacks such an image through hosts.toml")
 def _(context):
-    expect(clients.Containerd.can_be_tried(), "containerd and ctr are needed, and root")
     registry = context.registry()
     image = context.image(registry, 2 * MIB, MIB)
     client = clients.Containerd(context.scratch, "direct").start()

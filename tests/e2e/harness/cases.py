@@ -4,6 +4,7 @@ import os
 
 from .cluster import Cluster
 from .image import make_image
+from .needs import Skip  # noqa: F401  cases import it from here
 from .registry import Registry
 
 CASES = []
@@ -43,10 +44,6 @@ def expect_copies(copies, what, copies_max=1.05):
     """`copies`: the bytes that an origin has sent, over the size of the content."""
     if copies > copies_max:
         raise ExcessTraffic(f"{what}: the origin sent {copies:.3f} copies; at most {copies_max}")
-
-
-class Skip(Exception):
-    """What the case needs is not here; it is counted as skipped, with this reason."""
 
 
 def expect(condition, message):

@@ -10,6 +10,7 @@ import urllib.parse
 
 from . import process
 from .image import sha256_file
+from .needs import needs_mounts, needs_programs, needs_root
 
 HOST = "registry.test"
 
@@ -133,6 +134,8 @@ class Containerd:
         return os.geteuid() == 0 and bool(shutil.which("containerd")) and bool(shutil.which("ctr"))
 
     def start(self):
+        needs_root()
+        needs_programs(self.containerd, self.ctr)
         config = os.path.join(self.home, "config.toml")
         with open(config, "w") as file:
             file.write(self.config.format(home=self.home, socket=self._socket, hosts=self._hosts))
@@ -160,6 +163,8 @@ class Containerd:
 
     def pull(self, _mirror, image, deadline=300, reference=None, unpack=False):
         """Without `unpack` the content only, as `ctr content fetch` takes it."""
+        if unpack:
+            needs_mounts()
         verb = ["images", "pull"] if unpack else ["content", "fetch"]
         name = f"{HOST}/{image.repo}" + (reference or "@" + image.manifest.digest)
         run = self._scratch.start(f"ctr-{self._name}",
@@ -169,6 +174,7 @@ class Containerd:
 
     def try_pull(self, name, etc_hosts):
         """True when `ctr`, for which `etc_hosts` is /etc/hosts, got the content of an image by its full name."""
+        needs_mounts()
         own_hosts = f'mount --bind {etc_hosts} /etc/hosts && exec "$@"'
         fetch = self._ctr("content", "fetch", "--hosts-dir", self._hosts, name)
         run = subprocess.run(["unshare", "--mount", "sh", "-c", own_hosts, "sh", *fetch], capture_output=True, timeout=120)

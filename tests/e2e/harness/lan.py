@@ -16,6 +16,7 @@ import threading
 from .clients import Answer, http_get
 from .cluster import Node, make_key, merged
 from .metrics import Metrics
+from .needs import needs_network_namespaces
 from .outside import run
 
 _CLONE_NEWNET = 0x40000000
@@ -74,8 +75,7 @@ class Lan:
     """Switches and hosts, gone with `scratch`."""
 
     def __init__(self, scratch):
-        if os.geteuid() != 0:
-            raise AssertionError("network namespaces of our own need root")
+        needs_network_namespaces()
         self.scratch, self.hosts = scratch, {}
         self._tag = f"wg{os.getpid() % 100000}"
         self._key = os.path.join(scratch.dir("keys"), "cluster.key")

@@ -213,6 +213,9 @@ class MockRegistry:
         self.add_manifest(repo or image.repo, content(image.manifest), image.manifest.media_type)
         self.add_manifest(repo or image.repo, content(image.top), image.top.media_type, tag)
 
+    def tags(self, repo):
+        return sorted(reference for owner, reference in list(self._manifests) if owner == repo and ":" not in reference)
+
     def blob_bytes(self, agent=None):
         """Blob bytes sent so far; only those to one kind of client if `agent` ("waggle", "containerd") is given."""
         return sum(request.sent for request in list(self.requests)
@@ -269,6 +272,7 @@ class TokenAuth:
     def __init__(self, registry, users=None, public=None):
         self.users, self.public = users or {}, public
         self.realm = registry.endpoint + "/token"
+        self.service = "mock"
         self.tokens = {}  # token: repositories
         self.user_tokens = set()  # those that were issued for a password
 
@@ -279,7 +283,7 @@ class TokenAuth:
         opens = self.tokens.get(request.headers.get("authorization", "").removeprefix("Bearer "))
         if opens is not None and (not found or found[1] in opens):
             return proceed(request)
-        challenge = f'Bearer realm="{self.realm}",service="mock"'
+        challenge = f'Bearer realm="{self.realm}",service="{self.service}"'
         challenge += f',scope="repository:{found[1]}:pull"' if found else ""
         challenge += ',error="insufficient_scope"' if opens is not None else ""
         return error(401, "UNAUTHORIZED", **{"WWW-Authenticate": challenge})

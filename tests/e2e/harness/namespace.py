@@ -8,6 +8,7 @@ import subprocess
 import threading
 
 from . import process
+from .needs import lacks, needs_network_namespaces
 
 _CLONE_NEWNS, _CLONE_NEWNET = 0x20000, 0x40000000
 DNS_ADDRESS = "127.0.0.53"
@@ -17,7 +18,7 @@ def isolate_process():
     """Gives this process a network with loopback alone, and mounts that no other case sees.
 
     Without the privilege for that, only process.private_net() keeps cases apart."""
-    if ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
+    if lacks("ip") or lacks("mount") or ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
         return
     subprocess.run(["mount", "--make-rslave", "/"], check=False, capture_output=True)  # fails in a chroot
     _run("ip", "link", "set", "lo", "up")
@@ -28,6 +29,7 @@ def enter_private_network(scratch, addresses=(), hosts=None):
 
     `addresses` are added to loopback. Programs that `scratch` starts see `hosts` {name: address or addresses} as
     /etc/hosts and DNS_ADDRESS as name server. The end of `scratch` leads back."""
+    needs_network_namespaces()
     libc = ctypes.CDLL(None, use_errno=True)
     before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
 

@@ -6,6 +6,7 @@ import subprocess
 import time
 
 from .cluster import program
+from .needs import needs_network_namespaces
 
 
 def run(*args, **options):
@@ -47,8 +48,7 @@ table inet garbage {{
 """
 
     def __init__(self, scratch, nodes, port):
-        if os.geteuid() != 0:
-            raise AssertionError("a network namespace of our own needs root")
+        needs_network_namespaces()
         number = os.getpid() % 60000
         self.name, cable = f"waggle-{number}", f"wgl{number}"
         self.net = f"10.{100 + number // 250 % 100}.{number % 250}"

@@ -11,6 +11,8 @@ import tempfile
 import threading
 import time
 
+from .needs import needs_programs
+
 _PR_SET_PDEATHSIG = 1
 DAEMON_STOP_SECONDS_MAX = 70  # waggled drains for up to 60 s
 _PROGRAMS = ("waggled", "waggle", "waggle-csi")
@@ -162,6 +164,7 @@ class Scratch:
         self._stack.callback(action, *args)
 
     def start(self, name, args, **options):
+        needs_programs(args[0])
         log = os.path.join(self.dir("logs"), name + ".log")
         process = Process(name, [*self.prefix, *args], log, **options)
         self.defer(process.stop)

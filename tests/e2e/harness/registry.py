@@ -1,12 +1,18 @@
-"""Debian's docker-registry on loopback with a rate-limited, counting front: the upstream of every test."""
+"""Debian's docker-registry on loopback with a rate-limited, counting front: the upstream of every test.
+
+The conda environment has no docker-registry, so a MockRegistry stands behind the front there."""
 
 import dataclasses
 import http.client
+import json
 import os
+import re
 import urllib.parse
 
 from . import process
 from .limiter import AccessLog, UpstreamFront
+from .mock_registry import MockRegistry, Response
+from .needs import lacks
 
 _CONFIG = """version: 0.1
 log: {{ level: warn, accesslog: {{ disabled: true }} }}
@@ -35,13 +41,25 @@ class Front:
         process.wait_for(self.front.idle, deadline, "the front is idle")
 
 
+class _StandIn(MockRegistry):
+    """Like docker-registry 2.8, it lists tags without pages and has no referrers API."""
+
+    def serve(self, request):
+        if "/referrers/" in request.path:
+            return Response(404, {"Content-Type": "text/plain"}, b"404 page not found\n")
+        if (listed := re.fullmatch(r"/v2/(.+)/tags/list", request.path)) and (tags := self.tags(listed[1])):
+            return Response(200, {"Content-Type": "application/json"}, json.dumps({"name": listed[1], "tags": tags}).encode())
+        return super().serve(request)
+
+
 class Registry:
     """`rate` [bytes/s] holds for all clients together; pushes go past the front and are not counted."""
 
     def __init__(self, scratch, rate=None, name="registry"):
         self._scratch, self._name, self._rate = scratch, name, rate
         self.home = scratch.dir(name)
-        self._backend_port = process.free_port()
+        self._mock = _StandIn(scratch) if lacks("docker-registry") else None
+        self._backend_port = self._mock.port if self._mock else process.free_port()
         self._config = os.path.join(self.home, "config.yml")
         with open(self._config, "w") as file:
             file.write(_CONFIG.format(root=scratch.dir(name, "storage"), port=self._backend_port) + self._more_config())
@@ -59,8 +77,9 @@ class Registry:
         return {}
 
     def start(self):
-        self._process = self._scratch.start(self._name, ["docker-registry", "serve", self._config])
-        process.wait_for(self._answers, 20, "docker-registry answers")
+        if not self._mock:
+            self._process = self._scratch.start(self._name, ["docker-registry", "serve", self._config])
+            process.wait_for(self._answers, 20, "docker-registry answers")
         self.front = UpstreamFront(("127.0.0.1", self._backend_port), self._log_path, self._rate, self._port)
         self._port = self.front.port
         self._scratch.defer(self.front.stop)
@@ -68,7 +87,8 @@ class Registry:
     def stop(self):
         """From now on connections are refused; start() brings it back on the same port."""
         self.front.stop()
-        self._process.stop()
+        if not self._mock:
+            self._process.stop()
 
     @property
     def endpoint(self):
@@ -117,6 +137,9 @@ class Registry:
 
     def push_blob(self, repo, digest, body, size):
         """Uploads `body` (bytes or a file) as it is, under whatever algorithm `digest` names."""
+        if self._mock:
+            self._mock.add_blob(repo, body if isinstance(body, bytes) else body.read(), digest.partition(":")[0])
+            return
         location = self._expect(202, "upload", "POST", f"/v2/{repo}/blobs/uploads/")
         place = urllib.parse.urlsplit(location)
         query = (place.query + "&" if place.query else "") + "digest=" + digest
@@ -124,6 +147,9 @@ class Registry:
                      {"Content-Type": "application/octet-stream", "Content-Length": str(size)})
 
     def push_manifest(self, repo, reference, body, media_type):
+        if self._mock:
+            self._mock.add_manifest(repo, body, media_type, reference)
+            return
         self._expect(201, "manifest", "PUT", f"/v2/{repo}/manifests/{reference}", body, {"Content-Type": media_type})
 
     def push(self, image, tag="v1"):

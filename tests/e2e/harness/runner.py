@@ -14,6 +14,7 @@ import traceback
 from .cases import Context, ExcessTraffic, Skip
 from .cluster import ROOT
 from .namespace import isolate_process
+from .needs import needs_programs
 from .process import Scratch, die_with_parent, poison_freed_memory
 
 TRIES_MAX = 3
@@ -41,6 +42,9 @@ def _outcome(name, function, seconds_max, may_repeat):
         with Scratch("waggle-e2e-", keep_logs_in=os.path.join(ROOT, logs)) as scratch:
             try:
                 function(Context(scratch))
+            except FileNotFoundError as error:
+                needs_programs(error.filename)
+                raise
             finally:
                 signal.alarm(0)
     except Skip as reason:

@@ -8,6 +8,7 @@ import subprocess
 
 from . import process
 from .clients import HOST, Containerd, Containerd2, PullFailed, WrongContent, check_files
+from .needs import needs_mounts
 
 
 def _field(number, content):
@@ -25,6 +26,7 @@ class _Runtime:
 
     def pull_name_by_cri(self, name, user=None):
         """Debian 12 has no crictl; a call of gRPC is one POST of HTTP/2, which curl can do."""
+        needs_mounts()
         message = _field(1, _field(1, name.encode()))
         if user:
             message += _field(2, b"".join(_field(1 + i, word.encode()) for i, word in enumerate(user)))
@@ -126,6 +128,7 @@ class Buildah(_Containers):
 
     def pull(self, image, reference):
         """Into a new store; compares the digests that it computed of everything it keeps."""
+        needs_mounts()
         root = os.path.join(self.home, reference[1:].replace(":", "-"))
         self._run("--root", root, "--runroot", root + "-run", "--storage-driver", "vfs", "pull",
                   f"{HOST}/{image.repo}{reference}")

@@ -10,6 +10,7 @@ from .cluster import Cluster, program
 from .image import make_image
 from .mock_registry import Authority, MockRegistry
 from .namespace import enter_private_network
+from .needs import needs_programs
 from .process import clean_environment
 from .runtimes import Containerd2WithCri, ContainerdWithCri
 
@@ -44,8 +45,6 @@ class Site:
     """Every program started here trusts `public_ca`, as it would a CA of the system; none knows `private_ca`."""
 
     def __init__(self, scratch):
-        if os.geteuid() != 0:
-            raise Skip("needs root")
         self.scratch = scratch
         enter_private_network(scratch, ["10.99.0.1/24"], ADDRESSES)
         self.public_ca, self.private_ca = Authority(scratch, "public"), Authority(scratch, "private")
@@ -77,6 +76,11 @@ class Site:
         self.registries = []
         shutil.rmtree(self.etc)
         os.mkdir(self.etc)
+
+    def use_as_etc_containers(self, directory):
+        """For the programs that are started from now on."""
+        needs_programs("buildah")  # its package brings the mount point, which conda's skopeo lacks
+        expect_equal(self.scratch.start("mount", ["mount", "--bind", directory, "/etc/containers"]).wait(10), 0, "mount")
 
     def node(self):
         """A waggled that is not started yet and knows no registry. The mocks redirect to loopback."""

@@ -16,6 +16,7 @@ import time
 import urllib.parse
 
 from .clients import HOST
+from .mock_registry import TokenAuth
 from .registry import Registry
 
 SERVICE, ISSUER = "registry.test", "waggle-e2e tokens"
@@ -61,6 +62,7 @@ class TokenServer:
     def __init__(self, scratch, users, lifetime=300):
         self.users, self.lifetime = users, lifetime
         self.status = None  # answers this code to everything
+        self.issued = {}  # token: the repositories that it opens
         self._requests, self._lock = [], threading.Lock()
         home = scratch.dir("tokens")
         self._key, self.certificate = os.path.join(home, "key.pem"), os.path.join(home, "certificate.pem")
@@ -109,7 +111,9 @@ class TokenServer:
                   "exp": now + (lifetime or self.lifetime), "jti": os.urandom(8).hex(), "access": access}
         text = ".".join(_base64url(json.dumps(part).encode())
                         for part in ({"typ": "JWT", "alg": "RS256", "x5c": [self._x5c]}, claims))
-        return text + "." + _base64url(_openssl("dgst", "-sha256", "-sign", self._key, input=text.encode()))
+        token = text + "." + _base64url(_openssl("dgst", "-sha256", "-sign", self._key, input=text.encode()))
+        self.issued[token] = [entry["name"] for entry in access if "pull" in entry["actions"]]
+        return token
 
     def _answer(self, handler, query, name, password):
         request = TokenRequest(handler.command, name, " ".join(query.get("scope", [])).split(),
@@ -177,6 +181,10 @@ class PrivateRegistry(Registry):
         self.tokens = TokenServer(scratch, {user: User(password, set(repositories))
                                             for user, (password, repositories) in users.items()})
         super().__init__(scratch, rate, name)
+        if self._mock:
+            auth = TokenAuth(self._mock)
+            auth.realm, auth.service, auth.tokens = self.tokens.realm, SERVICE, self.tokens.issued
+            self._mock.filters.append(auth)
 
     def _more_config(self):
         return _AUTH.format(realm=self.tokens.realm, service=SERVICE, issuer=ISSUER,

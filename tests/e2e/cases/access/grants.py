@@ -16,13 +16,13 @@ from harness.access.grants import BUCKETS, GrantSite, delete_batch, keys_of, pos
 from harness.cases import Skip, case, expect, expect_equal, long_case
 from harness.cluster import program
 from harness.image import MIB
+from harness.needs import needs_mounts
 from harness.objects import BACKED, LOCAL, Store, idle_nodes, s3, start_nodes, tool
 from harness.operations.commands import run
 from harness.operations.csi_client import OK, CsiDriver
 from harness.process import clean_environment, private_net
 from harness.s3_client import Keys, error_code, path_of, texts
 
-from ..volumes.mount import needs_root
 
 BOTO3_ROUND_TRIP = """
 import boto3, sys
@@ -189,7 +189,7 @@ def publish(context, driver, source, keys):
 
 @case("a pod's volume must lie within what its key may read")
 def _(context):
-    needs_root()
+    needs_mounts()
     site = GrantSite(context)
     driver = CsiDriver(context.scratch, site.node)
     for bucket in BUCKETS:
@@ -232,7 +232,7 @@ def start_kms_store(scratch, store, pod):
 
 @case("a pod whose keys may HEAD an object but not GET it does not get the volume")
 def _(context):
-    needs_root()
+    needs_mounts()
     store, pod = Store(context.scratch), Keys("pod", "pod-secret")
     bucket = {"endpoint": start_kms_store(context.scratch, store, pod)}
     node = start_nodes(context, 1, store, {"objects": {"buckets": {BACKED: bucket}}}).nodes[0]

@@ -1,11 +1,10 @@
 """The Hugging Face mirror with a certificate."""
 
-import os
 import ssl
 import subprocess
 import urllib.request
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
 from harness.cluster import HUGGINGFACE_PORT, program
 from harness.hub_clients import expect_snapshot, hashes_in, hashes_of, model_files
@@ -67,8 +66,6 @@ def _(context):
 
 @case("off loopback the mirror refuses plain HTTP, and waggle get changes to TLS")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("a network namespace needs root")
     enter_private_network(context.scratch, ["10.9.0.11"])
     node, repo, pair = start_with_certificate(context, "10.9.0.11")
     answer = http_get(node.huggingface + "/api/models/org/model")

@@ -73,7 +73,7 @@ def _(context):
     node.change_config({"mirror": {"bind": [f"{ADDRESS}:{MIRROR_PORT}"]}})
     node.start().wait_ready()
     write(f"{site.etc}/registries.conf", "")
-    run(context, "mount", "--bind", site.etc, "/etc/containers")
+    site.use_as_etc_containers(site.etc)
     waggle_json("registries", "--config", f"{site.etc}/registries.conf", "--mirror", SECURE, "apply", "a.test")
     for name in (f"mirror.test:{MIRROR_PORT}/a.test", "a.test"):
         run(context, "skopeo", "copy", "--insecure-policy", "--preserve-digests", f"docker://{name}/team/app:v1",

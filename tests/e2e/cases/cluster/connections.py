@@ -5,18 +5,17 @@ import json
 import os
 import subprocess
 
-from harness.cases import Skip, alone, case, expect, expect_equal, long_case
+from harness.cases import alone, case, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.image import MIB
 from harness.mock_registry import MockRegistry
+from harness.needs import needs_mounts
 from harness.process import wait_for
 from harness.shaping.disk import limited_disk
 from harness.shaping.network import connections_to, limit_transfers
 
 
 def shaped_cluster(context, count, rate, each_connection, config=None):
-    if os.geteuid() != 0:
-        raise Skip("needs root")
     limit_transfers(context.scratch, rate, each_connection)
     registry = MockRegistry(context.scratch)
     return registry, context.idle_cluster(registry, count, config).start().nodes
@@ -105,8 +104,7 @@ def _(context):
 
 @long_case("bench net names a slow disk")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("needs root")
+    needs_mounts()
     disk = limited_disk(context.scratch, f"/var/tmp/waggle-disk-{os.getpid()}", 2048 * MIB, 20_000_000)
     cluster = context.idle_cluster(MockRegistry(context.scratch), 1)
     slow = cluster.add({"node": {"data_dir": f"{disk}/data"}})

@@ -13,6 +13,7 @@ from harness.hub_clients import expect_snapshot, file_url, hashes_in, hashes_of,
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
+from harness.needs import needs_mounts
 from harness.objects import BACKED
 from harness.operations.artifacts import ORAS, make_artifact
 from harness.process import wait_for
@@ -22,11 +23,6 @@ from .release_builds import builds, expect_no_blame, needs_release, release_vers
 SMALL, LARGE = Dataset(5, 3000), Dataset(1, 9 * MIB)
 MODEL, ARTIFACT = "hf:org/model", f"{HOST}/artifact:v1"
 MOUNT_PREFIXES = {"bind": (), "link": ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")}
-
-
-def needs_root():
-    if os.geteuid() != 0:
-        raise Skip("needs root to mount")
 
 
 def sha256s(files):
@@ -138,7 +134,7 @@ def _(context):
 
 def check_mounts(context, writer, reader):
     needs_release((0, 3, 0), "mounts")
-    needs_root()
+    needs_mounts()
     site, files = Site(context, writer), {}
     (node,) = site.nodes
     for kind, prefix in MOUNT_PREFIXES.items():
@@ -253,7 +249,7 @@ def _(context):
 @case("an old and a new node mount, unmount and remove content by name on each other")
 def _(context):
     needs_release((0, 3, 0), "mounts")
-    needs_root()
+    needs_mounts()
     site = Site(context, *builds())
     members = list(zip(builds(), site.nodes, strict=True))
     for (build, node), (other_build, other) in (members, members[::-1]):

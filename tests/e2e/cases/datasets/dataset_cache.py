@@ -92,6 +92,7 @@ def damage(node, content):
     """Changes one byte in the middle of `content` on the node's disk. Returns false if no file has it."""
     for path in data_files(node):
         try:
+            path.chmod(path.stat().st_mode | 0o200)
             with path.open("r+b") as file:
                 if (offset := file.read().find(content)) >= 0:
                     file.seek(offset + len(content) // 2)

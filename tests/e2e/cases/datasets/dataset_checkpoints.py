@@ -3,7 +3,8 @@
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
 from harness.process import wait_for
@@ -93,8 +94,7 @@ def _(context):
 
 @case("a delete frees the copy after a restart too, unless another key, a pin or a mount needs it")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("mounts need root")
+    needs_mounts()
     node, store = node_and_store(context)
     objects = {key: os.urandom(size * MIB) for key, size in (("pinned", 1), ("mounted/file", 2), ("shared", 4), ("alone", 9))}
     objects["twin"] = objects["shared"]

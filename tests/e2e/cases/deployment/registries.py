@@ -21,7 +21,7 @@ class Host:
         self.config = f"{self.etc}/registries.conf"
         write(self.config, registries_conf)
         write(f"{self.etc}/policy.json", '{"default": [{"type": "insecureAcceptAnything"}]}')
-        expect_equal(self._run("mount", "--bind", self.etc, "/etc/containers").wait(10), 0, "mount")
+        self.site.use_as_etc_containers(self.etc)
         self.node = self.site.node().start().wait_ready()
 
     def _run(self, *words):

@@ -4,8 +4,9 @@ import gzip
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
 from harness.datasets.mock_stores import MockGoogle, MockWritable, run_client
+from harness.needs import needs_mounts
 from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes
 from harness.operations.commands import run
 from harness.s3_client import byte_range, path_of
@@ -136,8 +137,7 @@ def _(context):
 
 @case("a mount has the new store's bytes after the endpoint has changed, although ETag and size are equal")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("mounts need root")
+    needs_mounts()
     old, new = MockWritable(context.scratch), MockWritable(context.scratch)
     old.put("data/file", b"old", {"ETag": '"1"'})
     new.put("data/file", b"new", {"ETag": '"1"'})

@@ -5,7 +5,7 @@ import pathlib
 import re
 import shlex
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
 from harness.cluster import program
 from harness.lan import Lan
 from harness.operations.documentation import blocks, commands
@@ -33,8 +33,6 @@ def script_of(command):
 
 @case("its commands lead to a shared pull, and print what the page shows")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("the page's fixed ports need a network namespace, and so root")
     expect_equal([text for text, _ in steps()], [command.text for command in commands(PAGE)], "the commands with a prompt")
     (build, _), *rest = steps()
     expect_equal(build, "./dev demo", "the command that the programs under test replace")

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-from harness.cases import Skip, alone, expect, expect_equal, long_case
+from harness.cases import alone, expect, expect_equal, long_case
 from harness.clients import HOST, http_get
 from harness.cluster import GOSSIP_PORT, merged
 from harness.hub_clients import in_background
@@ -22,8 +22,6 @@ SILENT_ADDRESS = "127.0.0.54"
 
 
 def private_registry(context):
-    if os.geteuid() != 0:
-        raise Skip("needs root")
     enter_private_network(context.scratch)
     context.scratch.prefix += ["env", "-u", "HTTP_PROXY", "-u", "http_proxy"]
     return MockRegistry(context.scratch)

@@ -167,8 +167,6 @@ def _(context):
 
 @long_case("a TLS client that pauses gets the end of its response before waggled exits")
 def _(context):
-    if os.geteuid() != 0:
-        raise Skip("a network namespace needs root")
     enter_private_network(context.scratch)
     for name in ("tcp_rmem", "tcp_wmem"):
         pathlib.Path("/proc/sys/net/ipv4", name).write_text("4096 16384 16384")

@@ -8,7 +8,7 @@ import concurrent.futures
 import os
 
 from harness.cases import Skip, case, expect
-from harness.clients import Containerd, Containerd2, http_pull
+from harness.clients import Containerd2, http_pull
 from harness.cluster import Cluster
 from harness.fault_rows import CASES, Table
 from harness.image import MIB
@@ -70,7 +70,6 @@ def _(context):
 if FULL:
     @case("every fault before containerd 1.6")
     def _(context):
-        expect(Containerd.can_be_tried(), "containerd and ctr are needed, and root")
         judge(table(context).run([(fault, "containerd") for fault in CASES]))
 
     @case("every fault before containerd 2.x with parallel fetches")

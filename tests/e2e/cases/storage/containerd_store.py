@@ -117,6 +117,7 @@ def _(context):
     small = next(blob for blob in image.layers if blob is not image.biggest)
     for holder in holders:
         [path] = glob.glob(f"{holder.config['node']['data_dir']}/blobs/**/{small.digest[7:]}", recursive=True)
+        os.chmod(path, 0o644)
         with open(path, "r+b") as file:
             file.seek(2 * MIB)
             file.write(b"wrong")

@@ -11,6 +11,7 @@ from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get, http_pull
 from harness.cluster import program
 from harness.image import MIB
+from harness.needs import needs_mounts
 from harness.process import wait_for
 
 KILLS = int(os.environ.get("WAGGLE_KILLS", "40"))
@@ -123,6 +124,7 @@ def _(context):
     cluster = context.idle_cluster(registry, 1, {"cache": {"max_bytes": "100%", "min_free": 0}})
     node = cluster.nodes[0]
     data_dir = node.config["node"]["data_dir"]
+    needs_mounts()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", data_dir], check=True)
     context.scratch.defer(lambda: subprocess.run(["umount", "--lazy", data_dir], check=False))
     cluster.start()

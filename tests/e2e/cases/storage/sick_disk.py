@@ -13,6 +13,7 @@ from harness.cases import Skip, case, expect, expect_copies, expect_equal
 from harness.cluster import ROOT
 from harness.image import MIB
 from harness.mock_pulls import containerd_behind, new_image
+from harness.needs import needs_mounts
 from harness.objects import BACKED, LOCAL, Store, idle_nodes, s3, wait_same_index
 from harness.operations.doctor import doctor, expect_diagnosis
 from harness.process import wait_for
@@ -348,8 +349,9 @@ def _(context):
     table = os.path.join(context.scratch.dir("etc"), "fstab")
     with open(table, "w") as file:
         file.write(f"# disks\n/dev/root / ext4 defaults 0 1\nLABEL=cache {node.config['node']['data_dir']}/ xfs nofail 0 2\n")
-    if os.geteuid() != 0 or not os.path.exists("/etc/fstab"):
-        raise Skip("needs root and /etc/fstab")
+    needs_mounts()
+    if not os.path.exists("/etc/fstab"):
+        raise Skip("needs /etc/fstab")
     private = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/fstab && exec "$@"', table]
     context.scratch.prefix = private
     node.start().wait_ready()

@@ -13,13 +13,14 @@ from harness.hub_clients import hashes_in, hashes_of, model_files
 from harness.image import INDEX_TYPE, MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry, Response, TokenAuth, basic, error
+from harness.needs import needs_mounts
 from harness.objects import BACKED, STORE_KEYS, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.operations.csi_client import ALREADY_EXISTS, FAILED_PRECONDITION, INVALID_ARGUMENT, OK, UNAVAILABLE, CsiDriver, field
 
-from .mount import expect_read_only, needs_root
+from .mount import expect_read_only
 
 SANITY = os.path.join(ROOT, ".deps", "csi", "csi-sanity")
 SOURCE = {"source": "hf:org/model"}
@@ -37,7 +38,7 @@ def expect_refused(answer, words, target):
 
 @case("a download goes on between calls that tell its progress; the volume cannot be made writable, and outlasts both programs")
 def _(context):
-    needs_root()
+    needs_mounts()
     hub = MockHub(context.scratch)
     repo = hub.add("org/model", model_files(6 * MIB))
     (node,) = start_nodes(context, hub, hub.config(), {})
@@ -78,7 +79,7 @@ def _(context):
 
 @case("a gated model needs the pod's token, although the node has a token and the files")
 def _(context):
-    needs_root()
+    needs_mounts()
     hub, token_file = MockHub(context.scratch), pathlib.Path(context.scratch.dir("secrets"), "token")
     repo = hub.add("org/model", {**model_files(), "README.md": os.urandom(3 * MIB)}, gated=True, readers={"hf_node", "hf_pod"})
     hub.tokens.add("hf_stranger")
@@ -99,7 +100,7 @@ def _(context):
 
 @case("a private artifact needs the pod's pull secret, although the node has the files")
 def _(context):
-    needs_root()
+    needs_mounts()
     registry, files = MockRegistry(context.scratch), {"weights.bin": os.urandom(MIB)}
     registry.push(make_artifact(context.scratch, "model", files), "v1")
     (node,) = start_nodes(context, registry, {}, {})
@@ -117,7 +118,7 @@ def _(context):
 
 @case("a pod logs in at the registry's token server with its pull secret or anonymously, and never as the node")
 def _(context):
-    needs_root()
+    needs_mounts()
     registry, password_file = MockRegistry(context.scratch), pathlib.Path(context.scratch.dir("secrets"), "password")
     password_file.write_text("of-node")
     contents = {repo: os.urandom(1000) for repo in ("public", "private")}
@@ -139,7 +140,7 @@ def _(context):
 
 @case("a pod gets no cached blob that its manifest only lists, even if its registry claims to have it")
 def _(context):
-    needs_root()
+    needs_mounts()
     registry, content = MockRegistry(context.scratch), os.urandom(5000)
     artifact = make_artifact(context.scratch, "private", {"file": content})
     for repo in ("private", "lacking", "lying", "copy"):
@@ -162,7 +163,7 @@ def _(context):
 
 @case("a private bucket needs the pod's keys, although the node has keys and the objects")
 def _(context):
-    needs_root()
+    needs_mounts()
     store = Store(context.scratch)
     node = start_object_nodes(context, 1, store).nodes[0]
     store.direct.put(store.bucket, "data/file", b"secret" * 1000)

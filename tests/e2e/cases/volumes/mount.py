@@ -9,7 +9,7 @@ import shutil
 import signal
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get
 from harness.cluster import merged
 from harness.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
@@ -17,6 +17,7 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import MODELPACK, ORAS, make_artifact
@@ -27,13 +28,8 @@ MODEL = "hf:org/model"
 WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")
 
 
-def needs_root():
-    if os.geteuid() != 0:
-        raise Skip("needs root to mount")
-
-
 def start_with_model(context, count=1, config=None):
-    needs_root()
+    needs_mounts()
     hub = MockHub(context.scratch)
     repo = hub.add("org/model", model_files(3 * MIB))
     return hub, repo, start_nodes(context, hub, merged(hub.config(revalidate="10ms"), config or {}), *[{}] * count)
@@ -273,7 +269,7 @@ def _(context):
 
 @case("artifacts of oras and ModelPack mount; an image of archives and a path that leaves the directory do not")
 def _(context):
-    needs_root()
+    needs_mounts()
     registry = MockRegistry(context.scratch)
     (node,) = start_nodes(context, registry, {}, {})
     files = {"config.json": os.urandom(100), "sub/weights.bin": os.urandom(2 * MIB)}
@@ -292,7 +288,7 @@ def _(context):
 
 @case("the objects below a prefix mount, and a mount keeps its version when they change")
 def _(context):
-    needs_root()
+    needs_mounts()
     store = Store(context.scratch)
     node = start_object_nodes(context, 1, store).nodes[0]
     files = {"small": os.urandom(3000), "sub/large": os.urandom(19 * MIB), "empty": b""}

@@ -11,13 +11,14 @@ from harness.hub_clients import hashes_in, hashes_of, model_files
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.commands import cached, finish, hashes, restart, run, run_json, start, start_nodes
 from harness.operations.csi_client import NOT_FOUND, OK, UNAVAILABLE, CsiDriver
 from harness.process import wait_for
 
-from .mount import MODEL, blob_path, mounts, needs_root, sha256s, start_with_model
+from .mount import MODEL, blob_path, mounts, sha256s, start_with_model
 
 SOURCE = {"source": MODEL}
 
@@ -37,7 +38,7 @@ def volumes(node):
 
 @case("a model that fits the quota but not the disk fails before its download, and evicts nothing")
 def _(context):
-    needs_root()
+    needs_mounts()
     hub, disk = MockHub(context.scratch), context.scratch.dir("disk")
     small = hub.add("org/model", model_files())
     hub.add("org/large", {f"{shard}.bin": Lfs(os.urandom(8 * MIB)) for shard in range(4)})
@@ -52,7 +53,7 @@ def _(context):
 
 @case("eight mounts of one prefix write one copy in a cache of four times its size, also to the same directory")
 def _(context):
-    needs_root()
+    needs_mounts()
     store = Store(context.scratch)
     files = {name: store.put(f"m/{name}", os.urandom(12 * MIB)) for name in "ab"}
     node = start_object_nodes(context, 1, store, {"cache": {"max_bytes": "96MiB"}}).nodes[0]

@@ -11,6 +11,7 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
@@ -18,7 +19,7 @@ from harness.operations.commands import cached, finish, hashes, restart, run, ru
 from harness.operations.trees import write_tree
 from harness.process import wait_for
 
-from .mount import MODEL, mounts, needs_root, sha256s
+from .mount import MODEL, mounts, sha256s
 from .mount_jobs import jobs, volumes
 from .mount_space import stored_mib
 
@@ -145,7 +146,7 @@ class World:
 def add_case(seed):
     @case(f"seed {seed}: each directory shows the version that its command reported, and no hold, job or file is left")
     def _(context):
-        needs_root()
+        needs_mounts()
         world = World(context, seed)
         for _ in range(40):
             world.step()

@@ -9,13 +9,14 @@ from harness.hub_clients import hashes_in, hashes_of, in_background, model_files
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store, s3
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.operations.csi_client import OK, CsiDriver
 from harness.process import wait_for
 
-from .mount import MODEL, needs_root, sha256s, start_with_model
+from .mount import MODEL, sha256s, start_with_model
 
 PREFIX = f"s3://{BACKED}/m/"
 
@@ -30,7 +31,7 @@ def stored_mib(node):
 
 
 def start_with_objects(context, config=None):
-    needs_root()
+    needs_mounts()
     store = Store(context.scratch)
     contents = {"a": os.urandom(17 * MIB), "sub/zeros": bytes(16 * MIB) + b"end", "small": b"text", "empty": b""}
     files = {name: store.put(f"m/{name}", content) for name, content in contents.items()}

@@ -13,13 +13,14 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub, Response
 from harness.mock_registry import MockRegistry
+from harness.needs import needs_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import finish, restart, run, run_json, start, start_nodes
 from harness.process import wait_for
 
-from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, expect_read_only, mounts, needs_root, sha256s, start_with_model
+from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, expect_read_only, mounts, sha256s, start_with_model
 
 
 def slow_api(request, proceed):
@@ -91,7 +92,7 @@ def _(context):
 
 @case("--offline mounts the pinned artifact though its tag has moved, and an outage of the registry gives a warning")
 def _(context):
-    needs_root()
+    needs_mounts()
     registry, files, name = MockRegistry(context.scratch), {"weights": os.urandom(MIB)}, f"{HOST}/model:v1"
     registry.push(make_artifact(context.scratch, "model", files), "v1")
     holder, node = start_nodes(context, registry, {}, {}, {})
@@ -105,7 +106,7 @@ def _(context):
 
 @case("objects that are overwritten during a mount fail it; --offline and a new signature find the mounted version")
 def _(context):
-    needs_root()
+    needs_mounts()
     store = Store(context.scratch)
     node = start_object_nodes(context, 1, store).nodes[0]
     name, directory = f"s3://{BACKED}/m/", context.scratch.dir("model")

@@ -4,12 +4,14 @@ import os
 import subprocess
 
 from ..cases import expect_equal
+from ..needs import needs_mounts
 from ..objects import NODE_KEYS, write_private
 from ..s3_client import quote
 
 
 def use_hosts(scratch, hosts):
     """Programs that `scratch` or run_client() start from now on resolve `hosts` {name: address} and nothing else; needs root."""
+    needs_mounts()
     lines = "".join(f"{address} {name}\n" for name, address in hosts.items())
     mounts = [f"mount --bind {write_private(os.path.join(scratch.dir('hosts'), name), text)} /etc/{name}"
               for name, text in (("hosts", lines), ("nsswitch.conf", "hosts: files\n"))]

@@ -9,6 +9,7 @@ import subprocess
 from ..cases import Skip
 from ..cluster import ROOT, program
 from ..image import MIB
+from ..needs import needs_mounts
 from .replicas import data_dir
 
 DAY = 86_400
@@ -63,6 +64,7 @@ class SmallDisk:
     """A tmpfs on the data_dir of a node that has not started yet. The node may use all of it."""
 
     def __init__(self, scratch, node, size):
+        needs_mounts()
         mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},mode=0700", "tmpfs", data_dir(node)],
                                  capture_output=True, text=True, timeout=30)
         if mounted.returncode != 0:

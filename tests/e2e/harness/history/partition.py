@@ -1,9 +1,7 @@
 """Three nodes in a private network, of which the last can be cut off from the others, but not from the store or clients."""
 
 import contextlib
-import os
 
-from ..cases import Skip
 from ..cluster import GOSSIP_PORT
 from ..namespace import enter_private_network
 from ..process import wait_for
@@ -21,8 +19,6 @@ def _add_table(name, hook, rules):
 
 class PartitionTestbed(Testbed):
     def __init__(self, context, **settings):
-        if os.geteuid() != 0:
-            raise Skip("needs root")
         self._scratch = context.scratch
         enter_private_network(self._scratch)
         self._scratch.prefix = []  # no names are resolved, and programs keep their working directory

@@ -9,8 +9,9 @@ import random
 import shutil
 import subprocess
 
-from ..cases import Skip, expect_equal
+from ..cases import expect_equal
 from ..cluster import program
+from ..needs import needs_programs, needs_root
 
 
 def write_tree(root, files):
@@ -46,8 +47,7 @@ def change_values(path, share):
 
 def open_to_users(scratch, nodes):
     """Call it before the nodes start."""
-    if os.geteuid() != 0:
-        raise Skip("needs root to act as other users")
+    needs_root()
     shutil.copy(program("waggle"), scratch.dir("bin"))
     for node in nodes:
         node.change_config({"ops": {"user_socket": f"{node.home}/user.sock"}})
@@ -76,5 +76,6 @@ class User:
         return json.loads(self.run(node, "--json", *words).stdout)
 
     def status_of(self, node, method, target):
+        needs_programs("/usr/bin/curl")  # this user may be unable to read the conda environment
         return int(self.execute("curl", "-so", "/dev/null", "-w", "%{http_code}", "-X", method, "--unix-socket",
                                 f"{node.home}/user.sock", f"http://localhost/api/v1/{target}").stdout)

@@ -4,7 +4,7 @@ import functools
 import os
 
 from .. import process
-from ..cases import Skip, expect
+from ..cases import expect
 from ..cluster import CLOSED_PORT, MIRROR_PORT, Cluster, merged
 from ..mock_registry import Authority, MockRegistry
 from ..namespace import enter_private_network
@@ -20,8 +20,6 @@ class World:
     """A network with loopback alone, where docker.io is a mock; needs root. Programs trust `authority` as a CA of the system."""
 
     def __init__(self, scratch):
-        if os.geteuid() != 0:
-            raise Skip("needs root")
         self.scratch = scratch
         enter_private_network(scratch, ["10.99.0.1/24"], _ADDRESSES)
         self.authority = Authority(scratch)
