@@ -116,14 +116,10 @@ elif not cpp.has_header('msgpack.hpp')
 endif
 msgpack_dep = declare_dependency(compile_args: msgpack_args)
 
-# Debian 12 and Ubuntu 24.04 have BLAKE3's C sources only inside the package of its Rust crate, which needs no Rust.
-blake3_dep = dependency('libblake3', required: false)
-blake3_root = meson.project_source_root() / get_option('blake3_sources')
-if not blake3_dep.found() and not fs.exists(blake3_root / 'blake3.c')
-  blake3_root = run_command('sh', '-c', 'ls -dv /usr/share/cargo/registry/blake3-1.*/c | tail -n 1', check: false).stdout().strip()
-  if blake3_root == ''
-    missing += {'BLAKE3': {'apt': 'libblake3-dev (Debian 12, Ubuntu 24.04: librust-blake3-dev)', 'dnf': 'blake3-devel',
-      'other': '-Dblake3_sources=DIR with the folder c of its sources'}}
+# conda-forge's solver can pair an old spdlog with a new fmt, and the compiler then needs minutes to fail.
+if found['spdlog'].found() and found['fmt'].found() and found['fmt'].version().version_compare('>=11')
+  if found['spdlog'].version().version_compare('<1.14')
+    missing += {'spdlog for fmt ' + found['fmt'].version() + ':': libraries['spdlog'] + {'version': '>=1.14'}}
   endif
 endif
 
@@ -143,13 +139,6 @@ sodium_dep = found['libsodium']
 ssl_dep = found['openssl']
 crypto_dep = dependency('libcrypto')
 xxhash_dep = found['libxxhash']
-# With its dispatcher the library uses the processor's widest vectors, and is three times as fast.
-if xxhash_dep.type_name() != 'internal' and cpp.has_header('xxh_x86dispatch.h', dependencies: xxhash_dep) and cpp.has_function(
-    'XXH3_64bits_update_dispatch', dependencies: xxhash_dep)
-  xxhash_args = ['-DWAGGLE_XXH_DISPATCH']
-else
-  xxhash_args = []
-endif
 yaml_dep = found['yaml-cpp']
 prometheus_dep = found['prometheus-cpp-core']
 spdlog_dep = found['spdlog']
@@ -164,21 +153,9 @@ zstd_dep = found['libzstd']
 doctest_dep = found.get('doctest', [])
 threads_dep = dependency('threads')
 
+blake3_dep = dependency('libblake3', required: false)
 if not blake3_dep.found()
-  add_languages('c', native: false)
-  blake3_stem = blake3_root / 'blake3'
-  blake3_files = [blake3_stem + '.c', blake3_stem + '_dispatch.c', blake3_stem + '_portable.c']
-  if host_machine.cpu_family() == 'x86_64'
-    foreach set : ['sse2', 'sse41', 'avx2', 'avx512']
-      blake3_files += blake3_stem + '_' + set + '_x86-64_unix.S'
-    endforeach
-  elif host_machine.cpu_family() == 'aarch64'
-    blake3_files += blake3_stem + '_neon.c'
-  endif
-  # As fast in every build: its own tests have checked it.
-  blake3_library = static_library('blake3', blake3_files, c_args: '-O3',
-    override_options: ['warning_level=0', 'werror=false', 'unity=off', 'b_sanitize=none'])
-  blake3_dep = declare_dependency(compile_args: '-isystem' + blake3_root, link_with: blake3_library)
+  blake3_dep = subproject('blake3').get_variable('blake3_dep')
 endif
 
 # AEGIS is optional: the system's libaegis, or the sources that dev.d/aegis.sh fetches with cargo.

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 version=0.9.22 sha256=1d92f5fc1add24bcc452c34386fa93af450dbdce30e6fb1260b69cce6fc07502
 
-if [ -e .deps/aegis ]; then exit; fi
+if [ -e .deps/aegis/LICENSE ]; then exit; fi
 if ! command -v cargo >/dev/null; then
   echo "aegis: fetching libaegis needs cargo on PATH (Debian 12: the package cargo-web)" >&2
   exit 1
@@ -29,4 +29,6 @@ if ! grep -qx "checksum = \"$sha256\"" "$work/Cargo.lock"; then
   echo "aegis: the crate aegis $version does not have the SHA-256 $sha256" >&2
   exit 1
 fi
+rm -rf .deps/aegis
 mv "$work/vendor/aegis/src/c/libaegis/src" .deps/aegis
+cp "$work/vendor/aegis/LICENSE" .deps/aegis/

@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Configures and compiles the build directories. Sourced by the verbs, in the repository's root.
 
+. dev.d/toolchain.sh
+use_toolchain
+
 jobs=${WAGGLE_JOBS:-$(nproc)}
 # A unity build parses and instantiates the headers once for many files, which more than halves a fresh build.
 unity_options=(--unity=on --unity-size=128)
@@ -13,12 +16,14 @@ usage_error() {
   exit 2
 }
 
-# configure DIR OPTIONS...: with warnings as errors. Runs once; afterwards ninja notices changed Meson files itself.
+# configure DIR OPTIONS...: runs once; afterwards ninja notices changed Meson files itself.
 configure() {
-  local dir=$1 log=build/setup-${1##*/}.log
+  local dir=$1 log=build/setup-${1##*/}.log werror=false
   if [ -e "$dir/build.ninja" ]; then return; fi
   mkdir -p build
-  if ! meson setup "$dir" -Dwerror=true "${@:2}" >"$log" 2>&1; then
+  # Warnings are errors with the compiler of CI. A newer one's new warning must not stop a user's build.
+  if [ "$(toolchain)" = apt ] && [ "$(g++ -dumpversion)" = 12 ]; then werror=true; fi
+  if ! meson setup "$dir" -Dwerror=$werror "${@:2}" >"$log" 2>&1; then
     tail -40 "$log" >&2
     exit 1
   fi
@@ -27,15 +32,20 @@ configure() {
 # compile DIR TARGETS...: prints only the progress and the compiler's errors.
 compile() { python3 dev.d/run_ninja.py "$1" "$jobs" "${@:2}" || exit 1; }
 
-configure_main() {
+set_up() {
   dev.d/setup.sh || exit 1
+  use_toolchain
+}
+
+configure_main() {
+  set_up
   # A plain `meson setup build` may have come first, and leaves the tests out.
   if [ -e build/build.ninja ] && [ ! -d build/tests ]; then meson setup --reconfigure build -Dtests=true >/dev/null; fi
   configure build "${unity_options[@]}" -Dtests=true
 }
 
 configure_quick() {
-  dev.d/setup.sh || exit 1
+  set_up
   configure build-quick "${unity_options[@]}" -Dtests=true -Dquick=true
 }
 
@@ -46,7 +56,7 @@ compile_with_notice() {
   compile "$@"
 }
 
-# build TARGETS...: fully optimised, in build/. For packages, the image, benchmarks and the soak.
+# build TARGETS...: fully optimised, in build/. For benchmarks and the soak.
 build() {
   configure_main
   compile_with_notice build "$@"
@@ -57,6 +67,34 @@ build_quick() {
   configure_quick
   compile_with_notice build-quick "$@"
 }
+
+# use_release_toolchain ARCH: also sets cross_options, for Meson.
+use_release_toolchain() {
+  cross_options=()
+  case $(machine_arch)-$1 in
+    "$1-$1") ;;
+    amd64-arm64)
+      dev.d/cross.sh || exit 1
+      cross_options=(--cross-file .deps/arm64/cross.ini)
+      ;;
+    *) usage_error "cannot build for '$1' on $(machine_arch); choose amd64 or arm64" ;;
+  esac
+  install_conda_toolchain || exit 1
+  dev.d/aegis.sh 2>/dev/null || PATH=$(dev.d/conda.sh rust rust):$PATH dev.d/aegis.sh || exit 1
+  use_conda "$PWD/.deps/conda/build"
+}
+
+# build_release ARCH TARGETS...: the programs that are shipped, in build-release-ARCH/. Fully optimised, for glibc 2.28.
+build_release() (
+  use_release_toolchain "$1"
+  configure "build-release-$1" "${unity_options[@]}" "${cross_options[@]}" -Dtests=true -Daegis=enabled -Dcsi=enabled
+  compile_with_notice "build-release-$1" waggled waggle waggle-csi "${@:2}"
+)
+
+# write_checksums DIR: SHA256SUMS, of the packages and the image there.
+write_checksums() (
+  cd "$1" && shopt -s nullglob && sha256sum waggle*.{deb,rpm,tar.gz,tar} >SHA256SUMS
+)
 
 # configure_with_clang DIR OPTIONS...: a debug build with AddressSanitizer and UndefinedBehaviorSanitizer.
 # Clang compiles it in half the time of GCC. Warnings are checked in the GCC build.

@@ -6,7 +6,8 @@ cd "$(dirname "$0")/.."
 prefix=$PWD/.deps/conda/$1
 shift
 if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$*" ]; then
-  if ! client=$(command -v micromamba mamba conda | head -1) && [ -z "$client" ]; then
+  client=$(command -v micromamba mamba conda | head -1) || client=${MAMBA_EXE:-${CONDA_EXE:-}}
+  if [ -z "$client" ]; then
     echo "conda: installing $* needs micromamba, mamba or conda on PATH" >&2
     exit 1
   fi

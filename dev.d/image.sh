@@ -1,11 +1,10 @@
 #!/bin/bash
 # `./dev image`: build/waggle-image.tar, an OCI archive for `ctr images import`, `kind load image-archive`, `podman load`,
 # `skopeo copy oci-archive:...`, and the bill of materials per architecture, build/image/sbom-ARCH.spdx.json.
-#   image.sh [ARCH=PROGRAMS ...]    default: this machine's, from build/; several make one image for all of them
+#   image.sh ARCH=PROGRAMS ...    several make one image for all of them
 set -euo pipefail
 cd "$(dirname "$0")/.."
 name=localhost/waggle:$(sed -n "s/^ *version: '\([^']*\)'.*/\1/p" meson.build | head -1)
-if [ $# = 0 ]; then set -- "$(dpkg --print-architecture)=build"; fi
 storage=$(mktemp -d "$PWD/.deps/image-XXXXXX")
 trap 'rm -rf "$storage"' EXIT
 buildah=(buildah --root "$storage/root" --runroot "$storage/run" --storage-driver vfs)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The bill of materials of an image's files, SPDX 2.3 JSON: `image_sbom.py ARCH VERSION ROOT`.
 
-Debian packages from ROOT's own dpkg data, waggle by the digests of its programs."""
+Debian packages from ROOT's own dpkg data, waggle by the digests of its programs. Standard input is the output of bundle."""
 
 import datetime
 import email
@@ -40,6 +40,18 @@ def debian_package(fields, arch):
     }
 
 
+def bundled_package(component):
+    return {
+        "name": component["name"],
+        "SPDXID": "SPDXRef-bundled-" + re.sub(r"[^A-Za-z0-9.-]", "-", component["name"]),
+        "versionInfo": component["version"],
+        "downloadLocation": "NOASSERTION",
+        "filesAnalyzed": False,
+        "licenseDeclared": component["licence"] or "NOASSERTION",
+        "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl", "referenceLocator": component["purl"]}],
+    }
+
+
 def waggle_package(version, root):
     digests = []
     for program in ("waggled", "waggle"):
@@ -68,7 +80,8 @@ def created():
 
 def main():
     arch, version, root = sys.argv[1:]
-    listed = [waggle_package(version, root), *(debian_package(fields, arch) for fields in packages(root))]
+    listed = [waggle_package(version, root), *(debian_package(fields, arch) for fields in packages(root)),
+              *map(bundled_package, json.load(sys.stdin)["components"])]
     content = hashlib.sha256(json.dumps(listed, sort_keys=True).encode()).hexdigest()
     described = [{"spdxElementId": "SPDXRef-DOCUMENT", "relationshipType": "DESCRIBES",
                   "relatedSpdxElement": "SPDXRef-waggle"}]

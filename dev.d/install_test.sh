@@ -1,13 +1,13 @@
 #!/bin/bash
-# Builds and installs a fresh clone of HEAD with plain Meson, as the user nobody and without a network. Then packages
-# those programs and runs the end-to-end cases `install: ` on the three results. With WAGGLE_AEGIS_BUILD, it also
+# Builds and installs a fresh clone of HEAD with plain Meson, as the user nobody and without a network. Then runs
+# a pull between two of those nodes. With WAGGLE_AEGIS_BUILD, it also
 # runs them in one cluster with the programs of that directory. Needs root.
 #   install_test.sh [DIRECTORY]    work there and keep it; a second run compiles only what has changed
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . dev.d/build.sh
 
-dev.d/setup.sh build deb machine
+dev.d/setup.sh
 work=${1:-$(mktemp -d)}
 if [ $# = 0 ]; then trap 'rm -rf "$work"' EXIT; fi
 mkdir -p build "$work"
@@ -29,11 +29,7 @@ if ! (cd "$work/waggle" && unshare --net setpriv --reuid=nobody --regid=nogroup 
   exit 1
 fi
 
-dev.d/package.sh --prebuilt "$work/prefix/bin"
-package=$(realpath build/waggle_*.deb)
-dev.d/machine_tree.sh "$package"
-glibc=$(dev.d/conda.sh glibc sysroot_linux-64=2.34)
 export WAGGLE_BUILD=$work/prefix/bin
-WAGGLE_PACKAGE=$package WAGGLE_OLD_GLIBC=$(realpath "$(dirname "$glibc")"/*/sysroot) python3 tests/e2e/run.py 'install: '
+WAGGLE_PLAIN_MESON=1 python3 tests/e2e/run.py 'what plain Meson installed'
 # A fresh clone has no AEGIS.
 python3 tests/e2e/run.py 'ciphers: '

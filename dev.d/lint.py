@@ -53,6 +53,7 @@ class Tree:
         self.root = root
         listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
                                 cwd=root, capture_output=True, check=True).stdout.decode().split("\0")
+        listed = [name for name in listed if not name.startswith("subprojects/blake3/blake3")]  # copied unchanged
         self.files = sorted({name for name in listed if name and os.path.isfile(os.path.join(root, name))})
         self._text = {}
 

@@ -42,7 +42,7 @@ if [ ! -x "$programs/waggled" ] || [ ! -x "$programs/waggle" ]; then
   dev.d/aegis.sh >&2
   mkdir "$work/.deps"
   ln -s "$(realpath .deps/aegis)" "$work/.deps/aegis"
-  ln -s /usr/share/cargo/registry/blake3-1.*/c "$work/.deps/blake3"
+  ln -s "$PWD/subprojects/blake3" "$work/.deps/blake3"
   dev.d/msgpack.sh "$work/.deps/msgpack/usr" >&2
   if ! (cd "$work" &&
     meson setup build -Doptimization=2 -Ddebug=false --unity=on --unity-size="${unity_sizes[$commit]}" \

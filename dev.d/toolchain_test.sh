@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds waggle in build-toolchain with conda-forge's newest compiler, Meson and libraries, and runs the unit tests.
-# Only BLAKE3 and msgpack-cxx come from Debian. AEGIS is left out, so that its fallback is tested too.
+# Only msgpack-cxx comes from Debian. AEGIS is left out, so that its fallback is tested too.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . dev.d/build.sh
@@ -10,9 +10,7 @@ bin=$(dev.d/conda.sh toolchain gcc gxx meson ninja pkg-config cmake 'libboost-de
   libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus pugixml zlib zstd doctest)
 # conda-forge's msgpack-cxx would hold Boost at an older version.
 if [ ! -e .deps/msgpack/usr/include/msgpack.hpp ]; then dev.d/msgpack.sh .deps/msgpack/usr; fi
-prefix=$(dirname "$bin")
-export PATH=$bin:$PATH CC='ccache gcc' CXX='ccache g++' BOOST_ROOT=$prefix LDFLAGS=-Wl,-rpath,$prefix/lib
-export PKG_CONFIG_LIBDIR=$prefix/lib/pkgconfig:$prefix/share/pkgconfig
+use_conda "$(dirname "$bin")"
 
 # Unoptimised, it compiles in half the time.
 configure build-toolchain "${unity_options[@]}" --buildtype=plain -Dwerror=false -Dtests=true -Daegis=disabled

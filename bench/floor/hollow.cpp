@@ -38,10 +38,10 @@ void real_blake3_update(void*, const void*, std::size_t) asm("__real_blake3_hash
 void blake3_update(void*, const void*, std::size_t) asm("__wrap_blake3_hasher_update");
 std::uint64_t real_xxh3(const void*, std::size_t, std::uint64_t) asm("__real_XXH3_64bits_withSeed");
 std::uint64_t xxh3(const void*, std::size_t, std::uint64_t) asm("__wrap_XXH3_64bits_withSeed");
-std::uint64_t wide_xxh3(const void*, std::size_t,
-                        std::uint64_t) asm("__wrap_XXH3_64bits_withSeed_dispatch");
-int xxh3_update(void*, const void*, std::size_t) asm("__wrap_XXH3_64bits_update");
-int wide_xxh3_update(void*, const void*, std::size_t) asm("__wrap_XXH3_64bits_update_dispatch");
+std::uint64_t xxh3_avx2(const void*, std::size_t, std::uint64_t) asm("__wrap_xxh3_hash_avx2");
+std::uint64_t xxh3_avx512(const void*, std::size_t, std::uint64_t) asm("__wrap_xxh3_hash_avx512f");
+void update_avx2(void*, const void*, std::size_t) asm("__wrap_xxh3_update_avx2");
+void update_avx512(void*, const void*, std::size_t) asm("__wrap_xxh3_update_avx512f");
 ssize_t real_read_at(int, void*, std::size_t, off_t) asm("__real_pread64");
 ssize_t read_at(int, void*, std::size_t, off_t) asm("__wrap_pread64");
 ssize_t real_write_at(int, const iovec*, int, off_t) asm("__real_pwritev64");
@@ -98,13 +98,17 @@ std::uint64_t xxh3(const void* data, std::size_t size, std::uint64_t seed) {
   return is_payload(size) ? 0 : real_xxh3(data, size, seed);
 }
 
-std::uint64_t wide_xxh3(const void* data, std::size_t size, std::uint64_t seed) {
+std::uint64_t xxh3_avx2(const void* data, std::size_t size, std::uint64_t seed) {
+  return xxh3(data, size, seed);
+}
+
+std::uint64_t xxh3_avx512(const void* data, std::size_t size, std::uint64_t seed) {
   return xxh3(data, size, seed);
 }
 
 // Only chunks are hashed in parts.
-int xxh3_update(void*, const void*, std::size_t) { return 0; }
-int wide_xxh3_update(void*, const void*, std::size_t) { return 0; }
+void update_avx2(void*, const void*, std::size_t) {}
+void update_avx512(void*, const void*, std::size_t) {}
 
 ssize_t read_at(int file, void* out, std::size_t size, off_t offset) {
   return is_payload(size) ? static_cast<ssize_t>(size) : real_read_at(file, out, size, offset);

@@ -34,7 +34,8 @@
       when: keep | bool
     - name: Remove the package or the files of the tarball
       ansible.builtin.shell: |
-        if [ -x /usr/lib/waggle/uninstall.sh ]; then /usr/lib/waggle/uninstall.sh && echo removed
+        if [ -e /usr/bin/waggled ] && rpm --quiet --query waggle 2>/dev/null; then rpm --erase waggle && echo removed && echo erased
+        elif [ -x /usr/lib/waggle/uninstall.sh ]; then /usr/lib/waggle/uninstall.sh && echo removed
         elif dpkg-query -s waggle >/dev/null 2>&1; then apt-get purge -y waggle && echo removed
         fi
       environment:
@@ -47,14 +48,16 @@
       register: waggle_undrained
       changed_when: false
       check_mode: false
-    - name: Delete what an earlier removal kept
+    - name: Delete what rpm or an earlier removal kept
       ansible.builtin.shell: |
         if [ -f /etc/waggle/made-at-install ]; then rm -f "$(cat /etc/waggle/made-at-install)"; fi
         rm -rf /etc/waggle
         rm -rf /var/lib/waggle 2>/dev/null
         if getent passwd waggle >/dev/null; then userdel waggle; fi
       changed_when: true
-      when: delete_objects | bool and waggle_undrained.stdout != ''
+      when: >-
+        (delete_objects | bool and waggle_undrained.stdout != '') or
+        ('erased' in waggle_purged.stdout_lines | default([]) and not keep | bool)
     - name: Unmount the cache disk and keep its file system
       ansible.builtin.shell:
         cmd: umount {{ data_dir }} && rmdir {{ data_dir }}

@@ -67,9 +67,10 @@ def _in_older_layout(text):
     return f"{' '.join(about.split())}\n{usage}\n{sections}"
 
 
-def read(program, *words, inherited=()):
-    """The Command of `program words...`, and of all verbs below it."""
-    text = subprocess.run([program, *words, "--help"], capture_output=True, text=True, check=True, timeout=30).stdout
+def read(program, *words, inherited=(), wrapper=()):
+    """The Command of `program words...`, and of all verbs below it. `wrapper` is a command that runs `program`."""
+    text = subprocess.run([*wrapper, program, *words, "--help"], capture_output=True, text=True, check=True,
+                          timeout=30).stdout
     about, usage, *rest = _in_older_layout(text).strip().splitlines()
     sections, lines = {}, []
     for line in rest:
@@ -80,6 +81,7 @@ def read(program, *words, inherited=()):
     options = _entries(sections.get("Options", []))
     # A recent CLI11 repeats the options of the commands above.
     own = [option for option in options if option not in inherited or "--help" in option.names]
-    verbs = [read(program, *words, entry.names[0], inherited=options) for entry in _entries(sections.get("Subcommands", []))]
+    verbs = [read(program, *words, entry.names[0], inherited=options, wrapper=wrapper)
+             for entry in _entries(sections.get("Subcommands", []))]
     return Command([program.rsplit("/", 1)[-1], *words], about, usage.removeprefix("Usage: "),
                    own, _entries(sections.get("Positionals", [])), verbs)

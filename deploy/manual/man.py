@@ -106,14 +106,14 @@ def verbs(command):
 
 
 def main():
-    path, version, programs = sys.argv[1:]
+    path, version, programs, *wrapper = sys.argv[1:]
     name, number = re.fullmatch(r"(.+)\.(\d)\.md", os.path.basename(path)).groups()
 
     def filled(match):
         kind, argument = match.group(1), match.group(2)
         if kind == "section":
             return section(*argument.split(" ", 1))
-        command = help_text.read(os.path.join(programs, argument))
+        command = help_text.read(os.path.join(programs, argument), wrapper=wrapper)
         return verbs(command) if kind == "verbs" else table(command.options)
 
     with open(path, encoding="utf-8") as page:

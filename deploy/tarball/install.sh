@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs or upgrades waggle on a system without Debian packages; as root. `uninstall.sh` takes it away again.
+# Installs or upgrades waggle on a system without dpkg or rpm; as root. `uninstall.sh` takes it away again.
 set -e
 cd "$(dirname "$0")"
 umask 022  # the user waggle must be able to run what is copied
@@ -8,15 +8,6 @@ cp -R --remove-destination usr /
 if [ ! -e /etc/waggle/waggle.yaml ]; then install -D -m 644 waggle.yaml /etc/waggle/waggle.yaml; fi
 # The user alone is no sign of an upgrade: uninstall.sh keeps it with the data of local buckets.
 if [ ! -e /usr/lib/waggle/uninstall.sh ] || ! getent passwd waggle >/dev/null; then /usr/lib/waggle/first-start; fi
-# The bundled OpenSSL looks for CA certificates in /usr/lib/ssl, where Debian and Ubuntu have them.
-for bundle in /etc/pki/tls/certs/ca-bundle.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem \
-  /etc/ssl/certs/ca-certificates.crt; do
-  if [ -e $bundle ] && [ ! -e /usr/lib/ssl/certs ] && [ ! -e /usr/lib/ssl/cert.pem ]; then
-    install -d /usr/lib/ssl
-    ln -sf $bundle /usr/lib/ssl/cert.pem
-    echo /usr/lib/ssl/cert.pem >/usr/lib/waggle/links
-  fi
-done
 install -m 755 uninstall.sh /usr/lib/waggle/uninstall.sh
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload

@@ -5,18 +5,27 @@
 #include "base/assert.hpp"
 #include "base/blob_layout.hpp"
 #include "base/limits.hpp"
+#include "cache/xxh3_vectors.hpp"
 
 #include <algorithm>
 #include <cstring>
 #include <memory>
 
+// A state passes between this file and xxh3_vectors.cpp, so both use the header's code.
+#define XXH_INLINE_ALL
 #include <xxhash.h>
-#ifdef WAGGLE_XXH_DISPATCH
-#include <xxh_x86dispatch.h>
-#endif
 
 namespace waggle::cache {
 namespace {
+
+void add_to_checksum(XXH3_state_t* state, ByteView part) {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("avx512f"))
+    return xxh3_update_avx512f(state, part.data(), part.size());
+  if (__builtin_cpu_supports("avx2")) return xxh3_update_avx2(state, part.data(), part.size());
+#endif
+  XXH3_64bits_update(state, part.data(), part.size());
+}
 
 constexpr std::uint16_t format_version = 1;
 constexpr std::string_view journal_magic = "WGLJRNL\n";
@@ -150,6 +159,10 @@ std::optional<Record> next_record(ByteView rest, std::uint64_t chain) {
 }  // namespace
 
 std::uint64_t checksum(ByteView bytes, std::uint64_t seed) {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("avx512f")) return xxh3_hash_avx512f(bytes.data(), bytes.size(), seed);
+  if (__builtin_cpu_supports("avx2")) return xxh3_hash_avx2(bytes.data(), bytes.size(), seed);
+#endif
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
@@ -159,7 +172,7 @@ std::uint64_t checksum(ByteViews parts) {
                                                                        &XXH3_freeState);
   WAGGLE_ASSERT(state != nullptr);
   XXH3_64bits_reset(state.get());
-  for (const ByteView part : parts) XXH3_64bits_update(state.get(), part.data(), part.size());
+  for (const ByteView part : parts) add_to_checksum(state.get(), part);
   return XXH3_64bits_digest(state.get());
 }
 

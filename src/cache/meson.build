@@ -1,3 +1,10 @@
+xxh3_libs = []
+foreach set : host_machine.cpu_family() == 'x86_64' ? ['avx2', 'avx512f'] : []
+  # GCC 12 warns about its own AVX-512 header.
+  xxh3_libs += static_library('xxh3_' + set, 'xxh3_vectors.cpp', cpp_args: ['-m' + set, '-Wno-uninitialized'],
+    override_options: ['optimization=2', 'unity=off', 'b_sanitize=none'], include_directories: src_include,
+    implicit_include_directories: false, dependencies: xxhash_dep)
+endforeach
 cache_lib = static_library('waggle_cache',
   'catalog.cpp',
   'checked_chunks.cpp',
@@ -18,7 +25,7 @@ cache_lib = static_library('waggle_cache',
   'io/store_files_driver.cpp',
   'io/store_recovery_driver.cpp',
   'io/write_back_driver.cpp',
-  cpp_args: xxhash_args, override_options: core_options + request_options, implicit_include_directories: false,
+  link_with: xxh3_libs, override_options: core_options + request_options, implicit_include_directories: false,
   dependencies: [base_dep, xxhash_dep, threads_dep])
 cache_dep = declare_dependency(link_with: cache_lib, dependencies: [base_dep, threads_dep])
 cache_watch_sources = files('io/content_store_driver.cpp')

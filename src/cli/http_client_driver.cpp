@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "base/text.hpp"
+#include "http/auth/ca_file_driver.hpp"
 
 #include <unistd.h>
 #include <boost/asio/connect.hpp>
@@ -153,7 +154,8 @@ class HttpStream {
     namespace ssl = boost::asio::ssl;
     Error error;
     if (!trust_) {
-      trust_.emplace(ssl::context::tls_client).set_default_verify_paths(error);
+      trust_.emplace(ssl::context::tls_client);
+      mirror::load_system_cas(SSL_CTX_get_cert_store(trust_->native_handle()));
       if (const char* file = std::getenv("AWS_CA_BUNDLE")) trust_->load_verify_file(file, error);
       if (error) trust_.reset();
       if (error) return error;

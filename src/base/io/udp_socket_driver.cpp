@@ -25,6 +25,8 @@ using asio::ip::udp;
 constexpr int receive_buffer_bytes = 4 * 1024 * 1024;
 /// Taken in one go before others on the executor have their turn.
 constexpr int receive_batch = 32;
+/// IPV6_MULTICAST_ALL, which the headers of glibc 2.28 lack.
+constexpr int ipv6_multicast_all = 29;
 
 /// Room for one packet information of either family.
 struct Control {
@@ -76,7 +78,7 @@ Result<void> UdpSocket::open(const Endpoint& endpoint, bool dual_stack) {
     set_option(IPPROTO_IPV6, IPV6_V6ONLY, dual_stack ? 0 : 1);
     set_option(IPPROTO_IPV6, IPV6_RECVPKTINFO, 1);
     set_option(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 1);
-    set_option(IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0);  // only the groups that this socket joined
+    set_option(IPPROTO_IPV6, ipv6_multicast_all, 0);  // only the groups that this socket joined
   }
   if (is_v4_ || dual_stack) {
     set_option(IPPROTO_IP, IP_PKTINFO, 1);

@@ -11,11 +11,7 @@
 #include <utility>
 
 #include <fcntl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
-#if __has_include(<linux/openat2.h>)
-#include <linux/openat2.h>
-#endif
 
 namespace waggle::cache {
 
@@ -371,15 +367,15 @@ Result<BlobHandle> StoreDriver::open_slice(const Slice& slice) {
 }
 
 bool StoreDriver::is_path_cached(const Digest& digest) const {
-#ifdef RESOLVE_CACHED
-  const open_how how{.flags = O_PATH | O_CLOEXEC, .mode = 0, .resolve = RESOLVE_CACHED};
+  // From openat2(2). Releases are built with older headers than the kernels that they run on.
+  constexpr long openat2_call = 437;
+  constexpr std::uint64_t resolve_cached = 0x20;
+  const struct {
+    std::uint64_t flags, mode, resolve;
+  } how{O_PATH | O_CLOEXEC, 0, resolve_cached};
   const long file =
-      ::syscall(SYS_openat2, AT_FDCWD, paths_.blob(digest).c_str(), &how, sizeof(how));
+      ::syscall(openat2_call, AT_FDCWD, paths_.blob(digest).c_str(), &how, sizeof(how));
   return file >= 0 && ::close(static_cast<int>(file)) == 0;
-#else
-  static_cast<void>(digest);
-  return false;
-#endif
 }
 
 bool StoreDriver::holds(const Digest& digest, std::uint64_t size) {

@@ -8,12 +8,21 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include <unistd.h>
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <memory>
 #include <string_view>
 
 namespace waggle::mirror {
 namespace {
+
+/// Of Debian, RHEL and SUSE, and their relatives.
+constexpr std::array system_ca_bundles = {
+    "/usr/lib/ssl/cert.pem", "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/certs/ca-certificates.crt"};
 
 bool add_der_certificate(X509_STORE* store, ByteView der) {
   const unsigned char* at = as_uchar(der);
@@ -51,6 +60,23 @@ std::string load_ca_file(X509_STORE* store, const std::string& path) {
   }
   ERR_clear_error();
   return problem.empty() ? problem : path + ": " + problem;
+}
+
+// The OpenSSL in waggle's packages was not built for this distribution, so its own paths are empty.
+void load_system_cas(X509_STORE* store) {
+  X509_STORE_set_default_paths(store);
+  const auto is_unset = [](const char* variable, const char* default_path) {
+    return std::getenv(variable) == nullptr && ::access(default_path, F_OK) != 0;
+  };
+  const bool lacks_directory = ::access(X509_get_default_cert_dir(), F_OK) != 0;
+  if (is_unset(X509_get_default_cert_dir_env(), X509_get_default_cert_dir()))
+    X509_STORE_load_path(store, "/etc/ssl/certs");
+  if (lacks_directory && is_unset(X509_get_default_cert_file_env(), X509_get_default_cert_file())) {
+    for (const char* bundle : system_ca_bundles) {
+      if (X509_STORE_load_file(store, bundle) == 1) break;
+    }
+  }
+  ERR_clear_error();
 }
 
 std::string ca_file_problem(const std::string& path) {

@@ -12,6 +12,9 @@ namespace waggle::mirror {
 /// @return  empty, or "FILE: cause" if the file gives no certificate
 [[nodiscard]] std::string load_ca_file(X509_STORE* store, const std::string& path);
 
+/// Adds the system's CAs, or those of SSL_CERT_FILE and SSL_CERT_DIR.
+void load_system_cas(X509_STORE* store);
+
 /// What load_ca_file would return.
 [[nodiscard]] std::string ca_file_problem(const std::string& path);
 

@@ -43,10 +43,8 @@ void present_first_usable(asio::ssl::context& context,
 }  // namespace
 
 void TlsContext::load_system_authorities() {
-  std::call_once(loaded_, [this] {
-    boost::system::error_code ignored;
-    settings.set_default_verify_paths(ignored);
-  });
+  std::call_once(loaded_,
+                 [this] { load_system_cas(SSL_CTX_get_cert_store(settings.native_handle())); });
 }
 
 TlsTrust TrustStore::find(const std::string& registry, const Origin& origin,

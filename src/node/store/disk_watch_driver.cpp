@@ -6,6 +6,8 @@
 #include "base/io/detached_thread_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
+#include <sys/syscall.h>
+#include <unistd.h>
 #include <array>
 #include <atomic>
 #include <system_error>
@@ -26,7 +28,7 @@ class WatchedFileOps final : public cache::PosixFileOps {
     return waits ? counted(result) : result;
   }
   void close(int file) override {
-    static thread_local const bool is_main_thread = ::gettid() == ::getpid();
+    static thread_local const bool is_main_thread = ::syscall(SYS_gettid) == ::getpid();
     struct stat status {};
     if (!is_main_thread || ::fstat(file, &status) != 0 || status.st_nlink > 0)
       return PosixFileOps::close(file);

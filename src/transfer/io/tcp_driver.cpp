@@ -38,7 +38,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
-#include <sodium.h>
 #include <sys/socket.h>
 
 namespace waggle::transfer {
@@ -91,7 +90,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
         callbacks_(std::move(callbacks)),
         rotation_(keys, config.move_window, random),
         path_timer_(executor_) {
-    const bool aes = config.allow_aes && crypto_aead_aes256gcm_is_available() == 1;
+    const bool aes = config.allow_aes && has_aes_instructions();
     const std::uint32_t aegis = is_built_in(PayloadCipher::aegis_128l) ? capability::aegis : 0;
     const auto connections = static_cast<std::uint32_t>(config.connections_per_peer);
     handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,

@@ -6,7 +6,7 @@ import subprocess
 from . import process
 from .cluster import ROOT
 
-TREE = os.path.join(ROOT, ".deps", "machine")
+SUITES = {"bookworm": "Debian 12", "trixie": "Debian 13"}
 _ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8",
                 "DEBIAN_FRONTEND": "noninteractive"}
 # A cgroup of its own: the machine's systemd takes the one it finds itself in for the whole machine.
@@ -21,14 +21,14 @@ exec systemd-nspawn --quiet --register=no --keep-unit --capability=CAP_NET_ADMIN
 
 
 class Machine:
-    """.deps/machine, booted in `host`'s network, with block devices of this machine that it may use."""
+    """.deps/machine-SUITE, booted in `host`'s network, with block devices of this machine that it may use."""
 
-    def __init__(self, host, devices=()):
+    def __init__(self, host, devices=(), suite="bookworm"):
         self.host, scratch = host, host.scratch
         self.name = f"{host.lan.switches.partition('-')[0]}-{host.name}"
         self.root = scratch.dir("machines", host.name, "root")
         upper, work = (scratch.dir("machines", host.name, part) for part in ("upper", "work"))
-        layers = f"lowerdir={TREE},upperdir={upper},workdir={work}"
+        layers = f"lowerdir={ROOT}/.deps/machine-{suite},upperdir={upper},workdir={work}"
         self._run("mount", "-t", "overlay", "overlay", "-o", layers, self.root)
         scratch.defer(self._run, "umount", "-l", self.root)
         scratch.defer(self._remove_cgroups)

@@ -1,32 +1,27 @@
-"""A pull between two nodes from each way to install waggle. dev.d/install_test.sh prepares them and sets the variables."""
+"""A pull between two nodes from each way to install waggle. `./dev soak package` and `./dev soak install` prepare them."""
 
-import glob
 import json
 import os
+import pathlib
 import shutil
 
 from harness.cases import case, expect, expect_equal
 from harness.clients import http_get, http_pull
-from harness.cluster import make_key, program, to_yaml
+from harness.cluster import ROOT, make_key, program, to_yaml
 from harness.image import MIB, make_image
 from harness.lan import MIRROR, Lan
-from harness.machine import Machine
+from harness.machine import SUITES, Machine
 from harness.mock_registry import Authority, MockRegistry
 from harness.outside import run
+from harness.packages import install, package_case, tarball
 from harness.process import wait_for
 
-PACKAGE = os.environ.get("WAGGLE_PACKAGE")
-OLD_GLIBC = os.environ.get("WAGGLE_OLD_GLIBC")  # a root directory with glibc 2.34
+OLD_GLIBC = f"{ROOT}/.deps/conda/build/x86_64-conda-linux-gnu/sysroot"
 REGISTRY = "10.77.0.9"
 
 
-def prepared(name):
-    """A case for ./dev soak install alone."""
-    return case(name) if PACKAGE and OLD_GLIBC else lambda function: function
-
-
-def tarball():
-    return glob.glob(os.path.join(os.path.dirname(PACKAGE), "waggle-*.tar.gz"))[0]
+def plain_meson_case(name):
+    return case(name) if "WAGGLE_PLAIN_MESON" in os.environ else lambda function: function
 
 
 class TwoHosts:
@@ -90,38 +85,58 @@ def pull_on_machines(site, machines, bundle):
     site.expect_shared_pull()
 
 
-@prepared("two machines pull from the Debian package")
+for suite, system in SUITES.items():
+    @package_case(f"two machines with {system} pull from the .deb")
+    def _(context, suite=suite):
+        site = TwoHosts(context.scratch)
+        machines = [Machine(host, suite=suite) for host in site.hosts]
+        for machine in machines:
+            install(machine)
+        pull_on_machines(site, machines, "/etc/ssl/certs/ca-certificates.crt")
+        machines[0].run("dpkg", "--purge", "waggle")
+        expect_equal(machines[0].sh("find /etc /usr /lib/systemd /var/lib -name '*waggle*'"), "", "files after a purge")
+
+
+@package_case("the .deb upgrades that of the latest release, and keeps its cache, key and settings")
 def _(context):
     site = TwoHosts(context.scratch)
-    machines = [Machine(host) for host in site.hosts]
+    upgraded, other = machines = [Machine(host) for host in site.hosts]
     for machine in machines:
-        shutil.copy(PACKAGE, machine.path("/root/waggle.deb"))
-        machine.run("dpkg", "--install", "/root/waggle.deb")
-    pull_on_machines(site, machines, "/usr/lib/ssl/cert.pem")
+        install(machine, os.environ["WAGGLE_RELEASE_PACKAGE"])
+    pull_on_machines(site, machines, "/etc/ssl/certs/ca-certificates.crt")
+    kept = "sha256sum /etc/waggle/* /var/lib/waggle/identity; systemctl is-enabled waggled.service waggled.socket"
+    before = upgraded.sh(kept)
+    install(upgraded)
+    expect_equal(upgraded.sh(kept), before, "key, settings and identity")
+    expect("/usr/lib/waggle/libssl" in upgraded.sh("cat /proc/$(pidof waggled)/maps"), "the old waggled still runs")
+    wait_for(lambda: upgraded.run("waggle", "members", check=False).count(" alive ") == 2, 60, "old and new see each other")
+    other.run("systemctl", "stop", "waggled.socket", "waggled.service")
+    with upgraded.host.inside():
+        for blob in site.image.blobs:
+            answer = http_get(f"{MIRROR}/v2/{site.image.repo}/blobs/{blob.digest}?ns=registry.test")
+            expect(answer.body == pathlib.Path(blob.path).read_bytes(), f"{blob.digest} from the cache: {answer.status}")
 
 
-@prepared("two machines with RHEL's place for CA certificates and a strict umask pull from the tarball")
+@package_case("two machines with RHEL's place for CA certificates and a strict umask pull from the tarball")
 def _(context):
     site = TwoHosts(context.scratch)
     machines = [Machine(host) for host in site.hosts]
     bundle = "/etc/pki/tls/certs/ca-bundle.crt"
     for machine in machines:
         shutil.copy(tarball(), machine.path("/root/waggle.tar.gz"))
-        machine.sh(f"rm -r /usr/lib/ssl && install -D -m 644 /dev/null {bundle} && "
+        machine.sh(f"rm -r /usr/lib/ssl /etc/ssl && install -D -m 644 /dev/null {bundle} && "
                    "cd /root && umask 077 && tar -xzf waggle.tar.gz && waggle-*/install.sh")
     pull_on_machines(site, machines, bundle)
-    machines[0].run("/usr/lib/waggle/uninstall.sh")
-    expect(not os.path.lexists(machines[0].path("/usr/lib/ssl")), "uninstall.sh left /usr/lib/ssl")
 
 
-@prepared("two nodes pull from the tarball in a root directory that has only glibc 2.34")
+@package_case("two nodes pull from the tarball in a root directory that has only glibc 2.28")
 def _(context):
     site = TwoHosts(context.scratch)
     for host in site.hosts:
         root = host.dir(host.name, "root")
-        run("cp", "--recursive", "--dereference", f"{OLD_GLIBC}/lib64/.", host.dir(host.name, "root", "lib64"))
+        run("cp", "--dereference", *pathlib.Path(OLD_GLIBC).glob("lib64/*.so.*"), host.dir(host.name, "root", "lib64"))
         run("tar", "-xzf", tarball(), "--strip-components=1", "-C", root)
-        expect("version 2.34" in run("chroot", root, "/lib64/libc.so.6"), f"{OLD_GLIBC} is not glibc 2.34")
+        expect("version 2.28" in run("chroot", root, "/lib64/libc.so.6"), f"{OLD_GLIBC} is not glibc 2.28")
         site.configure(root)
         os.chmod(f"{root}/etc/waggle/cluster.key", 0o600)
         for directory in ("proc", "dev", "run/waggle", "var/lib/waggle", "usr/lib/ssl"):
@@ -136,7 +151,7 @@ def _(context):
     expect_equal(status.count(" alive "), 2, f"members: {status}")
 
 
-@prepared("two nodes pull as an unprivileged user from what plain Meson installed")
+@plain_meson_case("two nodes pull as an unprivileged user from what plain Meson installed")
 def _(context):
     site = TwoHosts(context.scratch)
     os.chmod(context.scratch.path, 0o755)

@@ -3,7 +3,6 @@
 `./dev soak package` sets WAGGLE_PACKAGE, the package, and prepares the machines; CI runs what needs neither.
 """
 
-import glob
 import json
 import os
 import re
@@ -19,14 +18,9 @@ from harness.cluster import ROOT, program
 from harness.lan import MIRROR, Lan
 from harness.machine import Machine
 from harness.outside import run
+from harness.packages import PACKAGE, install, register_rhel_8_packages, rpm, tarball
+from harness.packages import package_case as slow
 from harness.process import clean_environment, wait_for
-
-PACKAGE = os.environ.get("WAGGLE_PACKAGE")
-
-
-def slow(name):
-    """A case for ./dev soak package alone."""
-    return case(name) if PACKAGE else lambda function: function
 
 
 def made(context, script, *arguments, name):
@@ -106,12 +100,6 @@ def machines(context, count, devices=()):
     for machine in found:
         os.makedirs(machine.path("/etc/containerd/certs.d"))
     return found
-
-
-def install(machine, package=PACKAGE):
-    shutil.copy(package, machine.path("/root/waggle.deb"))
-    machine.run("dpkg", "--install", "/root/waggle.deb")
-    os.remove(machine.path("/root/waggle.deb"))
 
 
 def expect_units_run(machine):
@@ -216,10 +204,6 @@ def _(context):
     wait_for(lambda: "ready" in machine.run("waggle", "status", check=False), 20, "it answers again")
 
 
-def tarball():
-    return glob.glob(os.path.join(os.path.dirname(PACKAGE), "waggle-*.tar.gz"))[0]
-
-
 @slow("the tarball brings all libraries but glibc, installs and upgrades, and uninstalls without a trace")
 def _(context):
     machine = machines(context, 1)[0]
@@ -231,10 +215,37 @@ def _(context):
     os.remove(machine.path("/root/waggle.tar.gz"))
     libraries = set(re.findall(r"=> (\S+)/(\S+)", machine.run("ldd", "/usr/bin/waggled", "/usr/bin/waggle")))
     others = {name for directory, name in libraries if not directory.startswith("/usr/bin/../lib/waggle")}
-    expect_equal(others, {"libc.so.6", "libm.so.6"}, f"libraries of the system, of {libraries}")
+    glibc = {"libc.so.6", "libm.so.6", "libdl.so.2", "libpthread.so.0", "librt.so.1"}
+    expect_equal(others - glibc, set(), f"libraries of the system, of {libraries}")
     expect_units_run(machine)
     machine.run("/usr/lib/waggle/uninstall.sh")
     expect_equal(sorted(files_of(machine) ^ before), [], "files")
+
+
+@slow("the .rpm installs and upgrades, and its removal keeps only data, keys and the user")
+def _(context):
+    machine = machines(context, 1)[0]
+    register_rhel_8_packages(machine)
+    before = files_of(machine)
+    install(machine, rpm())
+    expect_units_run(machine)
+    expect_equal(machine.run("rpm", "--verify", "waggle"), "", "rpm --verify")
+    machine.sh("echo '# mine' >>/etc/waggle/waggle.yaml; waggle containerd apply")
+    kept, pid = "cat /etc/waggle/cluster.key /etc/waggle/waggle.yaml /var/lib/waggle/identity | sha256sum", "pidof waggled"
+    state = machine.sh(kept), machine.sh(pid)
+    install(machine, rpm())
+    expect_units_run(machine)
+    expect(machine.sh(kept) == state[0] and machine.sh(pid) != state[1], "an upgrade must restart waggled and keep its files")
+    output = machine.run("rpm", "--erase", "waggle")
+    expect_equal(machine.sh("ss -Hltnu | grep -E ':(7947|30000|30004) '", check=False), "", "ports")
+    machine.sh("test -e /etc/waggle/cluster.key -a -e /var/lib/waggle/identity")
+    machine.sh(re.search(r"^ +(rm -rf .*)", output, re.M)[1])
+    expect_equal(left_by_rpm(machine, before), [], "files")
+
+
+def left_by_rpm(machine, before):
+    """Other packages own the shared directories on a system with rpm."""
+    return sorted(line for line in files_of(machine) ^ before if "waggle" in line or not re.match(r"/usr/share/\S+ d", line))
 
 
 class Ansible:
@@ -290,6 +301,17 @@ def _(context):
     expect_equal([counts["changed"] for counts in again.values()], [0, 0], f"changes of a second run: {again}")
     ansible.play("uninstall.yml")
     expect_equal(sorted(files_of(targets[0]) ^ before), [], "files")
+
+
+@slow("Ansible installs the .rpm, and leaves nothing behind")
+def _(context):
+    [target] = machines(context, 1)
+    register_rhel_8_packages(target)
+    ansible, before = Ansible(context, [target], rpm()), files_of(target)
+    ansible.play("install.yml")
+    expect_units_run(target)
+    ansible.play("uninstall.yml")
+    expect_equal(left_by_rpm(target, before), [], "files")
 
 
 @slow("Ansible installs from the tarball, gives the cluster a new key, and leaves nothing behind")

@@ -14,6 +14,7 @@ import textwrap
 from harness.cases import Skip, case, expect, expect_equal
 from harness.chart import render
 from harness.cluster import ROOT
+from harness.needs import needs_mounts
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
 DATA, KEY, ELSEWHERE = "/var/lib/waggle", "/etc/waggle/cluster.key", "/mnt/nvme/waggle"
@@ -38,6 +39,7 @@ class Root:
     _numbers = itertools.count()
 
     def __init__(self, scratch, files, data_dir=DATA):
+        needs_mounts()
         self._home = pathlib.Path(scratch.dir(f"machine-{next(self._numbers)}"))
         self._data_dir = data_dir
         for name in ("upper", "work", "root"):

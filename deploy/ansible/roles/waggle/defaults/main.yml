@@ -1,4 +1,4 @@
-# What to install: a .deb, or the tarball for other systems, on the machine that runs Ansible.
+# What to install: a .deb, an .rpm, or the tarball for other systems, on the machine that runs Ansible.
 waggle_package: ""
 # The cluster's key, on the machine that runs Ansible. Made when it is not there.
 waggle_key: "{{ inventory_dir }}/cluster.key"

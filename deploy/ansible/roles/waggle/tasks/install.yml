@@ -21,13 +21,18 @@
       environment: { DEBIAN_FRONTEND: noninteractive }
       changed_when: true
       when: waggle_package is search('\.deb$')
+    - name: Install the RPM package
+      ansible.builtin.command:
+        cmd: rpm --upgrade --oldpackage /var/tmp/{{ waggle_package | basename }}
+      changed_when: true
+      when: waggle_package is search('\.rpm$')
     - name: Install from the tarball
       ansible.builtin.shell:
         cmd: tar -xzf {{ waggle_package | basename }} && {{ directory }}/install.sh && rm -r {{ directory }}
         chdir: /var/tmp
       vars: { directory: "{{ waggle_package | basename | regex_replace('\\.tar\\.gz$') }}" }
       changed_when: true
-      when: waggle_package is not search('\.deb$')
+      when: waggle_package is not search('\.(deb|rpm)$')
     - name: Remove the copied package
       ansible.builtin.file:
         path: "/var/tmp/{{ waggle_package | basename }}"
