@@ -6,6 +6,10 @@ protoc = find_program('protoc', required: csi_option)
 grpc_plugin = find_program('grpc_cpp_plugin', required: csi_option)
 has_csi = grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.found()
 if has_csi
+  # The headers of a recent Abseil otherwise call functions that only its debug build has.
+  if grpc_dep.version().version_compare('>=1.60')
+    grpc_dep = declare_dependency(dependencies: grpc_dep, compile_args: '-DNDEBUG')
+  endif
   csi_stubs = []
   foreach name : ['csi', 'registration']
     csi_stubs += custom_target(name + ' stubs', input: name + '.proto',

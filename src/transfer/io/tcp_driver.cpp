@@ -23,6 +23,7 @@
 #include <boost/asio/thread_pool.hpp>
 #include <boost/asio/write.hpp>
 
+#include <sys/auxv.h>
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -41,6 +42,20 @@
 #include <sys/socket.h>
 
 namespace waggle::transfer {
+namespace {
+
+// libsodium's answer is about its own AES-GCM, which version 1.0.18 lacks on Arm.
+bool has_aes_instructions() {
+#if defined(__x86_64__)
+  return __builtin_cpu_supports("aes") != 0 && __builtin_cpu_supports("pclmul") != 0;
+#elif defined(__aarch64__)
+  return (getauxval(AT_HWCAP) & (HWCAP_AES | HWCAP_PMULL)) == (HWCAP_AES | HWCAP_PMULL);
+#else
+  return false;
+#endif
+}
+
+}  // namespace
 
 namespace asio = boost::asio;
 using asio::ip::tcp;

@@ -4,7 +4,6 @@
 #include "base/assert.hpp"
 #include "transfer/error.hpp"
 
-#include <sys/auxv.h>
 #include <algorithm>
 #include <array>
 
@@ -136,17 +135,6 @@ bool key_is_spent(std::uint64_t& bytes, std::size_t more, std::uint64_t rekey_af
 }
 
 }  // namespace
-
-// libsodium's answer is about its own AES-GCM, which version 1.0.18 lacks on Arm.
-bool has_aes_instructions() {
-#if defined(__x86_64__)
-  return __builtin_cpu_supports("aes") != 0 && __builtin_cpu_supports("pclmul") != 0;
-#elif defined(__aarch64__)
-  return (getauxval(AT_HWCAP) & (HWCAP_AES | HWCAP_PMULL)) == (HWCAP_AES | HWCAP_PMULL);
-#else
-  return false;
-#endif
-}
 
 bool is_built_in([[maybe_unused]] PayloadCipher cipher) {
 #ifdef WAGGLE_WITHOUT_AEGIS

@@ -22,8 +22,6 @@ enum class CipherDirection : std::uint8_t { seal, open };
 
 /// False for AEGIS-128L in a build without libaegis.
 [[nodiscard]] bool is_built_in(PayloadCipher cipher);
-/// True if the processor has instructions for AES and for GCM's multiplication.
-[[nodiscard]] bool has_aes_instructions();
 
 /// Where the data of a frame that is being opened shall go: exactly `length` bytes, or empty for
 /// where they lie. Its header is not authenticated yet: when the record turns out to be forged,

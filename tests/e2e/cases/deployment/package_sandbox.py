@@ -4,16 +4,15 @@ import hashlib
 import json
 import os
 import pathlib
-import shutil
 
 from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
 from harness.lan import MIRROR, Lan
 from harness.machine import SUITES, Machine
 from harness.mock_hub import MockHub
+from harness.packages import PACKAGE, install
 from harness.process import wait_for
 
-PACKAGE = os.environ.get("WAGGLE_PACKAGE")
 CONTAINERD = "/var/lib/containerd"
 STORE = "io.containerd.content.v1.content"
 SETTINGS = """WAGGLE_MIRROR_DEFAULT_REGISTRY=registry.test
@@ -41,8 +40,7 @@ def installed(context, suite):
         settings = SETTINGS.format(registry=context.registry().endpoint, hub=MockHub(context.scratch).endpoint)
     pathlib.Path(machine.path("/etc/default/waggled")).write_text(settings)
     pathlib.Path(machine.path("/etc/containerd/config.toml")).write_text(WITHOUT_COLLECTOR)
-    shutil.copy(PACKAGE, machine.path("/root/waggle.deb"))
-    machine.run("dpkg", "--install", "/root/waggle.deb")
+    install(machine)
     return machine
 
 
