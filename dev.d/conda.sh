@@ -12,7 +12,13 @@ if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$*" ]; then
     exit 1
   fi
   rm -rf "$prefix"
-  "$client" create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" >&2
+  mkdir -p .deps/conda
+  # With --quiet, micromamba would hide its errors too.
+  if ! "$client" create --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" >"$prefix.log" 2>&1; then
+    tail -n 20 "$prefix.log" >&2
+    echo "conda: cannot install $prefix; $prefix.log has the whole output" >&2
+    exit 1
+  fi
   echo "$*" >"$prefix/packages"
 fi
 echo "$prefix/bin"

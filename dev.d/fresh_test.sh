@@ -17,7 +17,8 @@ if [ ! -e "$root/etc/passwd" ]; then
   chmod 755 "$root"
   echo '127.0.0.1 localhost' >"$root/etc/hosts"
   # The way to the package mirrors may need this machine's CAs.
-  cp /etc/ssl/certs/ca-certificates.crt "$root/etc/host-ca.crt"
+  cp /etc/ssl/certs/ca-certificates.crt "$root/usr/local/share/ca-certificates/host.crt"
+  chroot "$root" update-ca-certificates >/dev/null 2>&1
   if [ "$account" = user ]; then
     chroot "$root" useradd --create-home user
     install "$(command -v micromamba)" "$root/usr/local/bin/"
@@ -28,7 +29,7 @@ git clone --quiet --bare --depth 1 "file://$PWD" "$root/srv/waggle.git"
 chroot "$root" chown -R "$account:" /srv/waggle.git
 
 cat >"$root/srv/run.sh" <<TEXT
-export WAGGLE_JOBS=${WAGGLE_JOBS:-} SSL_CERT_FILE=/etc/host-ca.crt CURL_CA_BUNDLE=/etc/host-ca.crt
+export WAGGLE_JOBS=${WAGGLE_JOBS:-}
 cd
 test -e waggle || git clone --quiet file:///srv/waggle.git waggle
 cd waggle

@@ -22,7 +22,14 @@ install_files() {
   meson install --quiet --no-rebuild -C "$work/package" --destdir "$root" >/dev/null
   python3 dev.d/bundle "$root" "$programs"/{waggled,waggle} >"$work/bundle.json"
   xargs install -m 644 -t "$documents" <deploy/documents.txt
-  gzip -9n "$documents"/*.md "$root"/usr/share/man/*/*
+  cat >"$documents/changelog" <<TEXT
+waggle ($version) unstable; urgency=medium
+
+  * See CHANGELOG.md.gz.
+
+ -- $(sed -n 's/^maintainer: //p' deploy/nfpm.yaml)  $(date -uR -d "@$SOURCE_DATE_EPOCH")
+TEXT
+  gzip -9n "$documents"/{*.md,changelog} "$root"/usr/share/man/*/*
 }
 
 make_packages() {

@@ -274,6 +274,7 @@ class Ansible:
         command = ["ansible-playbook", "-i", f"{self.home}/inventory.yml", playbook, *options]
         run = self._host.start("ansible-" + name, command, env={
             "ANSIBLE_HOST_KEY_CHECKING": "False", "ANSIBLE_PIPELINING": "True", "ANSIBLE_NOCOLOR": "1",
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": self.home,  # the machines of other cases have the same addresses
             "ANSIBLE_HOME": self.home, "ANSIBLE_REMOTE_TMP": "/tmp/ansible", "LANG": "C.UTF-8"})
         expect_equal(run.wait(220), 0, f"{name} {' '.join(options)}: {run.tail(40)}")
         return {host: dict((word, int(number)) for word, number in re.findall(r"(\w+)=(\d+)", counts))
