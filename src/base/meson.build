@@ -39,6 +39,7 @@ asio_lib = static_library('waggle_asio',
   'io/process_limits_driver.cpp',
   'io/name_lookup_driver.cpp',
   'io/socket_address_driver.cpp',
+  'io/sodium_driver.cpp',
   'io/udp_socket_driver.cpp',
   cpp_args: asio_args, override_options: request_options,
   include_directories: src_include, implicit_include_directories: false, dependencies: [base_dep, boost_dep, ssl_dep, threads_dep])

@@ -1,6 +1,7 @@
 // Sets up the process: configuration, log and limits.
 #include "daemon/process_driver.hpp"
 
+#include "base/io/sodium_driver.hpp"
 #include "base/limits.hpp"
 #include "daemon/daemon_driver.hpp"
 #include "node/join/node_zone_driver.hpp"
@@ -8,7 +9,6 @@
 #include "node/system/log_driver.hpp"
 
 #include <fmt/format.h>
-#include <sodium.h>
 
 #include <csignal>
 #include <cstdio>
@@ -53,7 +53,7 @@ void keep_buffers_mapped() {
 }  // namespace
 
 int run_daemon(const std::string& path, bool check) {
-  if (sodium_init() < 0) {
+  if (!init_sodium()) {
     fmt::print(stderr,
                "waggled: cannot initialize libsodium; check that /dev/urandom is readable\n");
     return 1;

@@ -1,6 +1,7 @@
 // The `waggle` command: options, verbs, exit codes.
 #include "cli/command_line/verbs.hpp"
 #include "base/build_version.hpp"
+#include "base/io/sodium_driver.hpp"
 #include "base/text.hpp"
 #include "cli/command_line/parser.hpp"
 #include "cli/commands/cluster_verbs.hpp"
@@ -18,7 +19,6 @@
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
-#include <sodium.h>
 #include <CLI/CLI.hpp>
 
 #include <cstring>
@@ -524,7 +524,7 @@ void drop_carriage_returns(int argc, char** argv) {
 }  // namespace
 
 int waggle::cli::run_verb(int argc, char** argv) {
-  if (sodium_init() < 0) {
+  if (!init_sodium()) {
     print_error("cannot initialize libsodium; check that /dev/urandom is readable");
     return exit_failed;
   }

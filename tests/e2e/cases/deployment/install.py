@@ -143,7 +143,7 @@ def _(context):
             os.makedirs(f"{root}/{directory}")
         shutil.copy(site.authority.certificate, f"{root}/usr/lib/ssl/cert.pem")
         # The mounts end with the process, which has a mount namespace of its own.
-        script = 'mount -t proc proc "$0/proc" && mount --bind /dev "$0/dev" && exec chroot "$0" "$@"'
+        script = 'mount -t proc proc "$0/proc" && exec chroot "$0" "$@"'
         inside = ["env", "-u", "SSL_CERT_FILE", "-u", "SSL_CERT_DIR", "unshare", "--mount", "sh", "-c", script, root]
         host.start(host.name, [*inside, "/usr/bin/waggled"])
     site.expect_shared_pull()

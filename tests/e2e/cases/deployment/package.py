@@ -78,7 +78,8 @@ def _(context):
 
 @slow("lintian finds no error in the package, and nothing to warn of")
 def _(context):
-    run("lintian", "--allow-root", "--fail-on=error,warning", PACKAGE)
+    lintian = context.scratch.start("lintian", ["lintian", "--allow-root", "--fail-on=error,warning", PACKAGE])
+    expect_equal(lintian.wait(200), 0, lintian.tail())
 
 
 def empty_disk(context):
@@ -116,6 +117,7 @@ def files_of(machine):
     """Everything on its disk, but for logs, caches and the package system's own books."""
     return set(machine.sh(
         "find / -xdev \\( -path /proc -o -path /sys -o -path /run -o -path /tmp -o -path /var/tmp -o -path /var/log "
+        "-o -path /root/.rpmdb "
         "-o -path /var/cache -o -path /var/lib/dpkg -o -path /var/lib/systemd \\) -prune -o -printf '%p %M %u:%g\\n'"
     ).splitlines())
 
