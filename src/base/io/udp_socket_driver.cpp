@@ -28,6 +28,13 @@ constexpr int receive_batch = 32;
 /// IPV6_MULTICAST_ALL, which the headers of glibc 2.28 lack.
 constexpr int ipv6_multicast_all = 29;
 
+/// Linux before 4.20 lacks this option for IPv6, and qemu-user for both families. Datagrams of
+/// other sockets' groups then arrive too, and are authenticated like any other.
+void ignore_other_groups(int socket, int level, int option) {
+  const int off = 0;
+  static_cast<void>(::setsockopt(socket, level, option, &off, sizeof(off)));
+}
+
 /// Room for one packet information of either family.
 struct Control {
   alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(in6_pktinfo)) * 2> bytes{};
@@ -78,12 +85,12 @@ Result<void> UdpSocket::open(const Endpoint& endpoint, bool dual_stack) {
     set_option(IPPROTO_IPV6, IPV6_V6ONLY, dual_stack ? 0 : 1);
     set_option(IPPROTO_IPV6, IPV6_RECVPKTINFO, 1);
     set_option(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 1);
-    set_option(IPPROTO_IPV6, ipv6_multicast_all, 0);  // only the groups that this socket joined
+    ignore_other_groups(io_.native_handle(), IPPROTO_IPV6, ipv6_multicast_all);
   }
   if (is_v4_ || dual_stack) {
     set_option(IPPROTO_IP, IP_PKTINFO, 1);
     set_option(IPPROTO_IP, IP_MULTICAST_TTL, 1);
-    set_option(IPPROTO_IP, IP_MULTICAST_ALL, 0);
+    ignore_other_groups(io_.native_handle(), IPPROTO_IP, IP_MULTICAST_ALL);
   }
   if (broken_) return last_system_error();
   io_.non_blocking(true, error);

@@ -51,8 +51,7 @@ def _(context):
 
 @arm64_case("the payload cipher is AEGIS, also with Debian 12's libsodium, which has no AES on Arm")
 def _(context):
-    debian, log = context.scratch.dir("debian"), pathlib.Path(context.scratch.path, "translated")
-    run(f"{ROOT}/dev.d/debian_files.sh", "arm64", debian, "libc6", "libsodium23")
+    debian, log = f"{ROOT}/.deps/arm64/bookworm", pathlib.Path(context.scratch.path, "translated")
     # qemu names each function of which it translates a part.
     share_both_ways(context, "-L", debian, "-E", f"LD_PRELOAD={debian}/usr/lib/aarch64-linux-gnu/libsodium.so.23",
                     "-d", "in_asm", "-D", str(log), f"{ROOT}/build-release-arm64/waggled")
