@@ -9,7 +9,8 @@ home=$PWD/.deps/arm64 target=aarch64-conda-linux-gnu
 mapfile -t packages < <(sed -n 's/^gxx=/gxx_impl_linux-aarch64=/p; s/^sysroot_linux-64/sysroot_linux-aarch64/p' dev.d/conda/native.txt)
 tools=$(dev.d/conda.sh cross "${packages[@]}")
 mapfile -t packages < <(entries dev.d/conda/libraries.txt)
-conda=$(dirname "$(CONDA_OVERRIDE_GLIBC=2.28 dev.d/conda.sh arm64 --platform linux-aarch64 "${packages[@]}")")
+conda=$(CONDA_OVERRIDE_GLIBC=2.28 dev.d/conda.sh arm64 --platform linux-aarch64 "${packages[@]}")
+conda=${conda%/bin}
 
 debian=$home/debian/usr
 if ! cmp -s dev.d/packages/arm64-libraries.txt "$home/packages"; then

@@ -11,6 +11,8 @@ cd "$(dirname "$0")/.."
 lists=()
 for list in "${@:-build}"; do lists+=("dev.d/packages/$list.txt"); done
 
+cat "${lists[@]}" >/dev/null
+
 say() { printf 'setup: %s\n' "$*"; }
 
 as_root() {
@@ -56,10 +58,11 @@ choose_toolchain() {
     echo apt >.deps/toolchain
   elif has_conda; then
     say "using conda-forge's compiler and libraries, in .deps/conda/build"
+    install_conda_toolchain
     echo conda >.deps/toolchain
   else
     say "cannot install the compiler and libraries. That needs micromamba, mamba or conda on PATH," \
-      "or root on Debian 12, Ubuntu 24.04 or later." >&2
+      "or root and a reachable apt mirror that has the packages of dev.d/packages/build.txt." >&2
     command -v meson >/dev/null || exit 1
     say "going on with what is installed; Meson names what is missing"
   fi

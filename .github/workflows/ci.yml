@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: buildpack-deps:bookworm-scm
+      image: rust:1-bookworm # Debian 12 with git, and with cargo, which fetches libaegis
       # For network namespaces and mounts. Overlay mounts cannot lie on the container's own overlay, so /tmp is a volume.
       options: --privileged --init --volume /tmp
     env:

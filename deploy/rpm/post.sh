@@ -3,6 +3,7 @@
 set -e
 
 if [ "$1" = 1 ]; then
+  rm -f /usr/lib/waggle/files /usr/lib/waggle/uninstall.sh # left by a tarball that this package replaces
   /usr/lib/waggle/first-start
   systemctl enable --quiet waggled.socket waggled.service || true
 fi

@@ -28,11 +28,15 @@ refresh() {
   mount --no-mtab --bind "$staged" "$bound"
   unbind "$staged"
   echo "mounted $store on $bound"
+  case $(stat -c %a "$bound") in
+    *[0246]) echo "only its owner and group may enter $store; check that it is the content store, and containerd's umask" >&2 ;;
+  esac
 }
 
 case ${1-} in
   start)
     [ -d "$home" ] || mkdir -m 750 "$home"
+    chgrp "$(id -g)" "$home"
     refresh
     [ -z "$store" ] || ln -sfn -- "$store" "$home/source"
     ;;

@@ -30,6 +30,7 @@ waggle docker revert >/dev/null || true
 waggle registries revert >/dev/null || true
 waggle overlaybd revert >/dev/null || true
 if [ -d /run/systemd/system ]; then systemctl disable --quiet --now waggled.socket waggled.service; fi
+rm -f /etc/systemd/system/*.wants/waggled.socket /etc/systemd/system/*.wants/waggled.service
 rm -rf /run/waggle
 kept=$(undrained)
 if [ -n "$kept" ] && [ "${WAGGLE_DELETE_OBJECTS:-}" != 1 ]; then

@@ -110,6 +110,9 @@ void check_clock(const DoctorFacts& facts, Findings& out) {
          "start a time service (chrony, systemd-timesyncd); tokens, signatures and "
          "certificates need the right time"});
   } else if (!facts.clock_synchronised) {
+    out.push_back({Level::ok, "clock",
+                   "no skew was found; waggled may not ask the kernel, but `timedatectl` can", ""});
+  } else if (!*facts.clock_synchronised) {
     out.push_back({Level::warn, "clock", "the kernel reports that the clock is not synchronized",
                    "start a time service (chrony, systemd-timesyncd), unless a hypervisor sets the "
                    "clock"});

@@ -43,7 +43,7 @@ struct DoctorFacts {
   };
   std::vector<Clone> clones;
 
-  bool clock_synchronised = true;
+  std::optional<bool> clock_synchronised = true;  ///< nullopt: a sandbox forbids the question
   struct Skew {
     std::string of;  ///< whose clock it was compared with
     Duration ahead;  ///< how much this node is ahead

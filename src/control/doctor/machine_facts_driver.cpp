@@ -44,10 +44,11 @@ ops::DoctorFacts::KeyFile inspect_key_file(const std::string& file) {
 
 constexpr Duration disk_inspection_max = std::chrono::seconds(2);
 
-bool is_clock_synchronized() {
+std::optional<bool> is_clock_synchronized() {
   timex clock{};
   const int state = ::adjtimex(&clock);
-  return state < 0 || (state != TIME_ERROR && (clock.status & STA_UNSYNC) == 0);
+  if (state < 0) return std::nullopt;
+  return state != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
 }
 
 ContentStoreFact inspect_content_store(const std::string& path) {

@@ -7,6 +7,7 @@
 #include "sim/buckets/bucket_node.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <deque>

@@ -115,6 +115,8 @@ def _(context):
         for blob in site.image.blobs:
             answer = http_get(f"{MIRROR}/v2/{site.image.repo}/blobs/{blob.digest}?ns=registry.test")
             expect(answer.body == pathlib.Path(blob.path).read_bytes(), f"{blob.digest} from the cache: {answer.status}")
+    install(upgraded, os.environ["WAGGLE_RELEASE_PACKAGE"])
+    expect_equal(upgraded.sh("find /run -maxdepth 1 -name waggle-containerd"), "", "left after a downgrade")
 
 
 @package_case("two machines with RHEL's place for CA certificates and a strict umask pull from the tarball")

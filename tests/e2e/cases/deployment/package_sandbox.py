@@ -48,6 +48,12 @@ def ask(machine, verb):
     return json.loads(machine.run("waggle", "--json", verb, check=False))
 
 
+@on_each_suite("doctor does not claim that the clock is synchronized, which waggled may not ask")
+def _(machine):
+    report = machine.run("waggle", "doctor", check=False)
+    expect("clock" in report and "the clock is synchronized" not in report, report)
+
+
 def store_finding(machine):
     return next(finding for finding in ask(machine, "doctor")["findings"] if finding["check"] == "store")
 

@@ -166,6 +166,22 @@ def _(context):
     root.expect_data_whole()
 
 
+@case("install.sh changes nothing if its programs do not run, and otherwise removes obsolete files")
+def _(context):
+    root = Root(context.scratch, CACHE)
+    install_tarball(root)
+    root.write("/usr/lib/waggle/files", "/usr/bin/waggled\n/usr/lib/waggle/libold.so\n")
+    root.write("/usr/lib/waggle/libold.so", "")
+    root.write("/tmp/tarball/usr/lib/waggle/files", "/usr/bin/waggled\n")
+    root.write("/tmp/tarball/waggle.yaml", "{}\n")
+    for name in ("install.sh", "uninstall.sh"):
+        root.write(f"/tmp/tarball/{name}", (DEPLOY / "tarball" / name).read_text(), 0o755)
+    for code, left in ((1, "libold.so"), (0, "waggled")):
+        root.write("/tmp/tarball/usr/bin/waggled", f"#!/bin/sh\nexit {code}\n", 0o755)
+        root.run("/tmp/tarball/install.sh", code=code)
+        expect_equal(set(root.run("ls", "/usr/bin", "/usr/lib/waggle").split()) & {"libold.so", "waggled"}, {left}, "files")
+
+
 def ansible_case(name):
     """A case for ./dev soak package alone, which installs Ansible."""
     return case(name) if "WAGGLE_PACKAGE" in os.environ else lambda function: function
