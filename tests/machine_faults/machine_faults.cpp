@@ -63,7 +63,9 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
   return result;
 }
 
-extern "C" int gettimeofday(timeval* now, void* zone) noexcept {
+// The type of `zone` differs between versions of glibc, so only the symbol has its name.
+int shifted_time_of_day(timeval* now, void* zone) asm("gettimeofday");
+int shifted_time_of_day(timeval* now, void* zone) {
   const auto result = static_cast<int>(::syscall(SYS_gettimeofday, now, zone));
   if (result == 0) now->tv_sec += faults().clock_offset_seconds;
   return result;

@@ -79,6 +79,16 @@ TEST_SUITE("cache/journal") {
           0x2d06800538d394c2ULL);  // xxHash's own test vector XSUM_XXH3 of length 0, seed 0
   }
 
+  TEST_CASE("long input, which uses vector instructions, has the checksums of libxxhash") {
+    Bytes bytes(100003);
+    for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<std::byte>(i % 251);
+    const ByteView all(bytes);
+    const std::vector<ByteView> parts{all.first(7), all.subspan(7, 5000), all.subspan(5007)};
+    CHECK(checksum(all) == 0xacf33ba3cf61e369ULL);
+    CHECK(checksum(parts) == 0xacf33ba3cf61e369ULL);
+    CHECK(checksum(all, 42) == 0x13e2b413ec33167bULL);
+  }
+
   TEST_CASE("a header, a chunk, a link and a drop have exactly these bytes") {
     JournalWriter writer;
     const Bytes header = writer.header({.digest = abc, .origin = "o", .size = 8 * limits::MiB});
