@@ -46,6 +46,10 @@ if is_quick and cpp.get_id() == 'gcc'
     '-fno-partial-inlining', '-fno-devirtualize-speculatively', '-fno-ipa-cp', '-fno-ipa-icf', '-fno-ipa-modref', '-fno-ipa-sra',
     '-fno-reorder-blocks-and-partition', '-fno-schedule-insns2', '-fno-thread-jumps', '-fno-tree-pta', language: 'cpp')
 endif
+# A recent Meson turns the standard library's checks on, so releases have them. The tests must see what they would stop.
+if is_quick
+  add_project_arguments('-D_GLIBCXX_ASSERTIONS=1', language: 'cpp')
+endif
 # A program's table of functions is read-only once it runs.
 add_project_link_arguments(cpp.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'cpp')
 add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), language: 'cpp')

@@ -126,10 +126,10 @@ int run_publish(const Options& options, const PublishOptions& publish) {
     if (options.json) print_json({{"name", name->name}, {"state", "failed"}});
     return exit_failed;
   };
-  release_deleted_links(options);
   auto tree = scan_with_progress(options, publish);
   if (!tree) print_error(tree.error().message);
   if (!tree) return failed();
+  release_deleted_links(options);
   const nlohmann::ordered_json report = report_tree(*tree, publish.path);
   std::string target =
       fmt::format("/api/v1/publications?what={}&public={}&keep={}",

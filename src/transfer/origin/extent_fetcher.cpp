@@ -434,7 +434,7 @@ void ExtentFetcher::shed_requests(TimePoint now) {
   while (window.limit().has_collapsed() && window.has_excess() &&
          requests_.open_count() > (is_spare ? 0 : 1)) {
     std::optional<FetchId> cheapest;
-    std::uint64_t least = *blob_.size() / tuning().shed_one_in - shed_bytes_;
+    std::uint64_t least = blob_.size().value_or(0) / tuning().shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {
       if (!fetch.is_open() || fetch.kind != FetchKind::claimed || fetch.is_lead) continue;
       const std::uint64_t lost =

@@ -252,7 +252,7 @@ bool ReaderSet::is_any_blocked() const {
 }
 
 std::uint64_t ReaderSet::missing_bytes() const {
-  if (lowest_offset() >= *blob_.size()) return 0;
+  if (!blob_.size() || lowest_offset() >= *blob_.size()) return 0;
   if (!are_sparse()) return *blob_.size() - blob_.have_bytes();
   std::uint64_t bytes = 0;
   for (auto i = next_wanted(0); i; i = next_wanted(*i + 1))
