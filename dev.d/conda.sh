@@ -5,7 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 prefix=$PWD/.deps/conda/$1
 shift
-if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$*" ]; then
+# An environment has its own path in its files, so it is made again after a move.
+if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$prefix $*" ]; then
   client=$(command -v micromamba mamba conda | head -1) || client=${MAMBA_EXE:-${CONDA_EXE:-}}
   if [ -z "$client" ]; then
     echo "conda: installing $* needs micromamba, mamba or conda on PATH" >&2
@@ -19,6 +20,6 @@ if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$*" ]; then
     echo "conda: cannot install $prefix; $prefix.log has the whole output" >&2
     exit 1
   fi
-  echo "$*" >"$prefix/packages"
+  echo "$prefix $*" >"$prefix/packages"
 fi
 echo "$prefix/bin"

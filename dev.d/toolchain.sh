@@ -12,6 +12,10 @@ project_version() { sed -n "s/^  version: '\([^']*\)'.*/\1/p" meson.build; }
 
 install_conda_toolchain() {
   local packages
+  if LC_ALL=C grep -q '[^!-~]' <<<"$PWD"; then
+    echo "setup: conda-forge's compiler does not work below '$PWD'; use a path of ASCII characters without spaces" >&2
+    return 1
+  fi
   mapfile -t packages < <(entries dev.d/conda/{libraries,native}.txt)
   if [ "$(uname -m)" = aarch64 ]; then packages=("${packages[@]/linux-64/linux-aarch64}"); fi
   dev.d/conda.sh build "${packages[@]}" >/dev/null

@@ -40,7 +40,11 @@ case ${1-} in
     refresh
     [ -z "$store" ] || ln -sfn -- "$store" "$home/source"
     ;;
-  follow) while sleep 5; do refresh; done ;;
+  follow)
+    # systemd forgets ExecStopPost= if the unit is masked while it runs.
+    trap 'exec "$0" stop' TERM
+    while sleep 5; do refresh; done
+    ;;
   stop)
     rm -f "$home/source"
     unbind "$staged"

@@ -14,6 +14,7 @@
 #include <array>
 #include <cstdlib>
 #include <optional>
+#include <thread>
 
 namespace waggle::cli {
 namespace {
@@ -66,6 +67,24 @@ ModelResult<mirror::Url> listener_url_of(const nlohmann::ordered_json& listeners
   const auto head = MirrorConnection(access).request({"GET", facts.probe});
   url->origin.tls = head && head->status == 400;
   return url;
+}
+
+/// After a restart, waggled lists its inherited listeners a moment after it is ready.
+/// @param section  of the listener to wait for; may be null
+auto status_once_listening(const Options& options, const char* section) {
+  constexpr std::chrono::milliseconds interval{100};
+  constexpr int attempts_max = 100;
+  bool was_ready = false;
+  for (int attempt = 1;; ++attempt) {
+    auto reply = call_api(options.api, "GET", "/api/v1/status");
+    if (!reply || section == nullptr || was_ready || attempt == attempts_max) return reply;
+    auto status = parse_ordered_json(reply->body);
+    if (!status.contains("listeners") || !status["listeners"].contains(section) ||
+        !status["listeners"][section].empty())
+      return reply;
+    was_ready = status["ready"] == true;
+    std::this_thread::sleep_for(interval);
+  }
 }
 
 ModelResult<mirror::Url> probed_url(MirrorKind kind) {
@@ -126,7 +145,7 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
   }
   nlohmann::ordered_json status = nlohmann::ordered_json::object();
   if (is_on_this_machine(options.api)) {
-    const auto reply = call_api(options.api, "GET", "/api/v1/status");
+    const auto reply = status_once_listening(options, get.endpoint.empty() ? section : nullptr);
     if (reply && reply->status == 200) status = parse_ordered_json(reply->body);
     if (!status.is_object())
       return ModelError{options.api +

@@ -127,7 +127,7 @@ def _(context):
     for machine in machines:
         shutil.copy(tarball(), machine.path("/root/waggle.tar.gz"))
         machine.sh(f"rm -r /usr/lib/ssl /etc/ssl && install -D -m 644 /dev/null {bundle} && "
-                   "cd /root && umask 077 && tar -xzf waggle.tar.gz && waggle-*/install.sh")
+                   "cd /root && umask 077 && tar --no-same-permissions -xzf waggle.tar.gz && waggle-*/install.sh")
     pull_on_machines(site, machines, bundle)
 
 

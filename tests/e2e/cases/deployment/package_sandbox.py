@@ -48,6 +48,19 @@ def ask(machine, verb):
     return json.loads(machine.run("waggle", "--json", verb, check=False))
 
 
+@on_each_suite("masking waggled-containerd.service ends its mount")
+def _(machine):
+    machine.sh(f"mkdir -p {CONTAINERD}/{STORE} && systemctl restart waggled && mountpoint /run/waggle-containerd/store")
+    machine.sh("systemctl mask --now waggled-containerd && test ! -e /run/waggle-containerd")
+
+
+@on_each_suite("`waggle get` finds the mirror just after a restart")
+def _(machine):
+    machine.sh("echo WAGGLE_CLUSTER_JOIN=127.0.0.1:9 >>/etc/default/waggled")
+    output = machine.sh("systemctl restart waggled; waggle get hf:team/absent 2>&1", check=False)
+    expect("team/absent" in output and "without this mirror" not in output, output)
+
+
 @on_each_suite("doctor does not claim that the clock is synchronized, which waggled may not ask")
 def _(machine):
     report = machine.run("waggle", "doctor", check=False)

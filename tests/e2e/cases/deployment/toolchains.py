@@ -18,7 +18,7 @@ BOOST = {
 
 def set_up(context, distribution, user_id, *programs):
     """Returns the finished script, and the words that apt-get and micromamba got."""
-    home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)}"))
+    home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)}".replace(" ", "-")))
     shutil.copytree(f"{ROOT}/dev.d", home / "dev.d")
     script = home / "dev.d/setup.sh"
     script.write_text(script.read_text().replace("/usr/sbin/policy-rc.d", "policy-rc.d"))

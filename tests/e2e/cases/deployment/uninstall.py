@@ -159,7 +159,7 @@ def _(context):
     root = Root(context.scratch, OBJECTS)
     root.write("/tmp/tarball/usr/lib/waggle/first-start", "#!/bin/sh\necho first start\n", 0o755)
     root.write("/tmp/tarball/waggle.yaml", "{}\n")
-    root.write("/opt/bin/waggled", "#!/bin/sh\n", 0o755)
+    root.write("/tmp/tarball/usr/bin/waggled", "#!/bin/sh\n", 0o755)
     for name in ("install.sh", "uninstall.sh"):
         root.write(f"/tmp/tarball/{name}", (DEPLOY / "tarball" / name).read_text(), 0o755)
     expect_equal(["first start" in root.run("/tmp/tarball/install.sh") for _ in range(2)], [True, False], "install, upgrade")
