@@ -117,7 +117,7 @@ def files_of(machine):
     """Everything on its disk, but for logs, caches and the package system's own books."""
     return set(machine.sh(
         "find / -xdev \\( -path /proc -o -path /sys -o -path /run -o -path /tmp -o -path /var/tmp -o -path /var/log "
-        "-o -path /root/.rpmdb "
+        "-o -path /root/.rpmdb -o -path /var/lib/apt "
         "-o -path /var/cache -o -path /var/lib/dpkg -o -path /var/lib/systemd \\) -prune -o -printf '%p %M %u:%g\\n'"
     ).splitlines())
 
@@ -193,7 +193,7 @@ def repack(context, path, suffix):
         text = re.sub(r"(?m)^(Version: .*)$", rf"\g<1>{suffix}", file.read())
     with open(control, "w") as file:
         file.write(text)
-    subprocess.run(["dpkg-deb", "--root-owner-group", "--build", tree, path], check=True, capture_output=True,
+    subprocess.run(["dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, path], check=True, capture_output=True,
                    timeout=60)
 
 
