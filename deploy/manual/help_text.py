@@ -61,7 +61,7 @@ def _in_older_layout(text):
     for pattern, older in ((r"^[A-Z]+:$", lambda heading: heading.group().capitalize()),
                            (r"^  (-\w), +--", r"  \1,--"),
                            (r"^ {3,20}--", "  --"),
-                           (r"^(  \S+ [A-Z]\S*(?: \S+)*?) \[(\S+)\] ", r"\1=\2"),
+                           (r"^(  \S+ [A-Z]\S*(?: \S+)*?) \[(\S+)\](?: (?= [A-Z(])|(?= ))", r"\1=\2"),
                            (r" +$", "")):
         sections = re.sub(pattern, older, sections, flags=re.M)
     return f"{' '.join(about.split())}\n{usage}\n{sections}"
