@@ -4,7 +4,8 @@
 #   image.sh ARCH=PROGRAMS ...    several make one image for all of them
 set -euo pipefail
 cd "$(dirname "$0")/.."
-name=localhost/waggle:$(sed -n "s/^ *version: '\([^']*\)'.*/\1/p" meson.build | head -1)
+. dev.d/toolchain.sh
+name=localhost/waggle:$(project_version)
 storage=$(mktemp -d "$PWD/.deps/image-XXXXXX")
 trap 'rm -rf "$storage"' EXIT
 buildah=(buildah --root "$storage/root" --runroot "$storage/run" --storage-driver vfs)

@@ -15,6 +15,7 @@ from harness.cases import Skip, case, expect, expect_equal
 from harness.chart import render
 from harness.cluster import ROOT
 from harness.needs import needs_mounts
+from harness.packages import package_case
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
 DATA, KEY, ELSEWHERE = "/var/lib/waggle", "/etc/waggle/cluster.key", "/mnt/nvme/waggle"
@@ -182,11 +183,6 @@ def _(context):
         expect_equal(set(root.run("ls", "/usr/bin", "/usr/lib/waggle").split()) & {"libold.so", "waggled"}, {left}, "files")
 
 
-def ansible_case(name):
-    """A case for ./dev soak package alone, which installs Ansible."""
-    return case(name) if "WAGGLE_PACKAGE" in os.environ else lambda function: function
-
-
 def play(root, playbook, code=0, **variables):
     """Runs a playbook of deploy/ansible inside `root`, against `root`."""
     shutil.copytree(DEPLOY / "ansible", root.path("/tmp/ansible"), dirs_exist_ok=True)
@@ -196,7 +192,7 @@ def play(root, playbook, code=0, **variables):
                     code=code)
 
 
-@ansible_case("Ansible removes a package or tarball, and keeps undrained local buckets until it is told otherwise")
+@package_case("Ansible removes a package or tarball, and keeps undrained local buckets until it is told otherwise")
 def _(context):
     for install, files, variables in ((install_tarball, CACHE, {}), (install_tarball, DRAINED, {}),
                                       (install_package, OBJECTS, {"waggle_delete_objects": "true"})):
@@ -219,7 +215,7 @@ def _(context):
     expect(root.path("/etc/fstab").read_text() == fstab and root.path(DROP_IN).exists(), "the disk stays in use")
 
 
-@ansible_case("Ansible neither runs an older package's removal on local buckets nor mounts a disk over them")
+@package_case("Ansible neither runs an older package's removal on local buckets nor mounts a disk over them")
 def _(context):
     root = Root(context.scratch, OBJECTS)
     root.write("/usr/lib/waggle/uninstall.sh", f"#!/bin/sh\nrm -rf {DATA} /usr/lib/waggle\n", 0o755)
