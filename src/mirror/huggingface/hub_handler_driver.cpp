@@ -37,12 +37,14 @@ constexpr Duration page_joining_time_max = std::chrono::seconds(30);
 class HubExchange final : private BlobAnswer {
  public:
   HubExchange(content::BlobStore& store, HubClient& hub, const HubHandlerConfig& config,
-              const std::shared_ptr<HubHandler::Restart>& restart, HttpExchange& exchange)
+              const std::shared_ptr<HubHandler::Restart>& restart, UnprovenRanges& unproven,
+              HttpExchange& exchange)
       : BlobAnswer(exchange, hub_patience, config.on_served),
         store_(store),
         hub_(hub),
         config_(config),
         restart_(restart),
+        unproven_(unproven),
         target_(without_extra_slashes(exchange.request().target)),
         route_(parse_hub_route(exchange.request().method, target_)),
         caller_{std::string(exchange.request().header("Authorization")), true} {
@@ -135,6 +137,7 @@ class HubExchange final : private BlobAnswer {
         request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
       co_return begin_without_body(304, file_.size);
     if (request.is_head()) {
+      if (has_wrong_ranges()) unproven_.restart(download_key());
       const bool hides_size = size_rule == HubSizeRule::hidden;
       co_return begin_without_body(200, hides_size ? std::nullopt : std::optional(file_.size));
     }
@@ -158,9 +161,33 @@ class HubExchange final : private BlobAnswer {
     const auto spec = parse_range(exchange_.request().header("Range"));
     // A client that resumes may hold wrong bytes, and verifies nothing. After a 200 it starts over.
     const bool resumes = spec && spec->kind == RangeSpec::Kind::open && spec->first > 0;
-    const bool may_hold_wrong_bytes =
-        resumes && file_.digest && store_.is_tainted(hub_.lfs_file(route_, caller_, file_));
-    return may_hold_wrong_bytes ? std::nullopt : spec;
+    return resumes && is_tainted() ? std::nullopt : spec;
+  }
+
+  [[nodiscard]] std::string download_key() const { return file_.entity_tag() + caller_.scope(); }
+  [[nodiscard]] bool is_tainted() const {
+    return file_.digest && store_.is_tainted(hub_.lfs_file(route_, caller_, file_));
+  }
+  [[nodiscard]] bool has_wrong_ranges() const {
+    return !unproven_.is_empty() && unproven_.has(download_key()) && is_tainted();
+  }
+
+  /// Refuses a range that may complete a file of which the client has wrong bytes.
+  asio::awaitable<void> send_checked(content::BlobReader* reader, std::optional<ByteRange> range) {
+    const bool is_part = range && range->size() < file_.size;
+    if (has_wrong_ranges()) {
+      if (!is_part) unproven_.restart(download_key());
+      if (is_part && !unproven_.admits(steady_now(), download_key(), range->first))
+        co_return co_await refuse(502, {},
+                                  "waggle: earlier ranges of this file had wrong bytes; delete the "
+                                  "partial file, and download it again");
+    }
+    const auto known = is_part && file_.digest ? store_.known(*file_.digest) : std::nullopt;
+    const bool is_unproven =
+        is_part && (!known || known->source != content::Source::local) && !is_tainted();
+    if (is_unproven) unproven_.begin(steady_now(), download_key());
+    co_await send_blob(reader, file_.size, range);
+    if (is_unproven && !served_.cut) unproven_.complete(download_key(), range->first);
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {
@@ -194,7 +221,7 @@ class HubExchange final : private BlobAnswer {
       }
       if (info && info->size == file_.size) {
         served_.source = info->source;
-        co_return co_await send_blob(reader.get(), file_.size, range);
+        co_return co_await send_checked(reader.get(), range);
       }
       const Duration pause = hub_.endpoint().pause_left(caller_.scope());
       const auto error = info ? make_error_code(MirrorError::rejected) : info.error();
@@ -369,6 +396,7 @@ class HubExchange final : private BlobAnswer {
   HubClient& hub_;
   const HubHandlerConfig& config_;
   const std::shared_ptr<HubHandler::Restart>& restart_;
+  UnprovenRanges& unproven_;
   std::string target_;
   HubRoute route_;
   HubCaller caller_;
@@ -383,7 +411,7 @@ HubHandler::HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConf
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> HubHandler::handle(HttpExchange& exchange) {
-  HubExchange answer(store_, hub_, config_, restart_, exchange);
+  HubExchange answer(store_, hub_, config_, restart_, unproven_, exchange);
   co_await answer.run();
 }
 

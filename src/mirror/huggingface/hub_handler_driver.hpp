@@ -12,6 +12,7 @@
 #include <functional>
 #include <string>
 #include <vector>
+#include "mirror/huggingface/unproven_ranges.hpp"
 
 namespace waggle::mirror {
 
@@ -43,6 +44,7 @@ class HubHandler {
   content::BlobStore& store_;
   HubClient& hub_;
   HubHandlerConfig config_;
+  UnprovenRanges unproven_;
   std::shared_ptr<Restart> restart_ =
       std::make_shared<Restart>();  ///< each such download owns it too
 };

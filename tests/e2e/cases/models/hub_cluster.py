@@ -21,6 +21,7 @@ from harness.hub_clients import (
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
+from harness.operations.commands import run
 from harness.process import wait_for
 
 EXTENT = 16 * MIB
@@ -232,3 +233,19 @@ def _(context):
     seconds, memory = time_on_two_nodes(context, size)
     expect(memory < 256 * MIB, f"a daemon took {memory // MIB} MiB")
     expect(seconds <= 11 * small_seconds, f"{seconds:.1f} s against {small_seconds:.1f} s")
+
+
+@case("a client that has a wrong range gets no further one, until a download begins again")
+def _(context):
+    hub, content = MockHub(context.scratch), os.urandom(4 * MIB)
+    repo = hub.add("org/model", {"bad.bin": Lfs(content)})
+    [node] = context.cluster(hub, 1, hub.config()).nodes
+    hub.corrupt(repo.files()["bad.bin"], 5000, times=1)
+
+    def read(number):
+        return http_get(file_url(node.huggingface, repo, "bad.bin"), {"Range": f"bytes={number * MIB}-{(number + 1) * MIB - 1}"})
+
+    expect(read(0).body != content[:MIB], "the first range is right")
+    run(node, "warm", "hf:org/model")
+    expect_equal([read(number).status for number in (1, 2, 3, 1)], [502] * 4, "the further ranges")
+    expect(b"".join(read(number).body for number in range(4)) == content, "the second download")
