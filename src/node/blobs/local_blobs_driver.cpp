@@ -7,6 +7,7 @@
 #include "node/system/log_driver.hpp"
 
 #include <utility>
+#include "node/blobs/check_ahead_driver.hpp"
 
 namespace waggle::node {
 
@@ -79,6 +80,22 @@ boost::asio::awaitable<Bytes> LocalBlobs::read(Digest digest, std::uint64_t offs
                      [bytes, done = gate.callback()](Result<void> result) { done(result); });
   const auto result = co_await gate.wait(std::chrono::steady_clock::time_point::max());
   co_return result ? std::move(*bytes) : Bytes();
+}
+
+boost::asio::awaitable<bool> LocalBlobs::verify(Digest digest) {
+  const cache::BlobHandle file = co_await open_later(digest);
+  if (!file) co_return false;
+  const auto ahead = std::make_shared<CheckAhead>(deps_.payload, digest, file);
+  for (std::uint64_t at = 0; at < file->size(); at += BlobLayout(file->size()).chunk_bytes()) {
+    if (deps_.payload.is_checked(digest, *file, at, 1)) continue;
+    ahead->reader_at(at, file->size());
+    mirror::CallbackGate<void> gate(strand_);
+    deps_.payload.check(digest, file, at, gate.callback());
+    const auto sound = co_await gate.wait(std::chrono::steady_clock::time_point::max());
+    if (sound.error() == cache::CacheError::corrupt) report_corrupt(digest, *file);
+    if (!sound) co_return false;
+  }
+  co_return true;
 }
 
 void LocalBlobs::report_corrupt(const Digest& digest, const cache::BlobFile& file) {

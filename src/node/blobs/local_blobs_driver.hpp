@@ -53,6 +53,9 @@ class LocalBlobs {
   boost::asio::awaitable<cache::BlobHandle> open_later(Digest digest);
   /// Bytes of a blob, unchecked; empty on failure. A worker reads them unless they are in memory.
   boost::asio::awaitable<Bytes> read(Digest digest, std::uint64_t offset, std::uint64_t size);
+  /// Checks the chunks that were not checked lately, and discards the blob if one is wrong.
+  /// @return true if it is here and sound
+  boost::asio::awaitable<bool> verify(Digest digest);
   /// The content of `file` does not match the digest. A copy that has replaced the file since
   /// stays.
   void report_corrupt(const Digest& digest, const cache::BlobFile& file);

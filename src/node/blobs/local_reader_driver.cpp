@@ -65,7 +65,10 @@ content::Async<content::BodyPart> LocalReader::next(mirror::ByteRange rest,
       !needs_copy_ && is_sound(rest.first, span) ? span : std::min(span, end - rest.first);
   if (needs_copy_) copy_ = std::make_shared<Bytes>(bytes);
   Result<void> result;
-  if (!is_sound(rest.first, 1)) result = co_await ask_worker(Work::check, rest.first, 1, deadline);
+  const bool needs_check = !is_sound(rest.first, 1);
+  if (needs_check && !ahead_) ahead_ = std::make_shared<CheckAhead>(deps_.payload, digest_, blob_);
+  if (ahead_) ahead_->reader_at(rest.first, rest.last + 1);
+  if (needs_check) result = co_await ask_worker(Work::check, rest.first, 1, deadline);
   if (result && (copy_ || !is_in_page_cache(blob_->fd(), blob_->file_offset() + rest.first, bytes)))
     result = co_await ask_worker(copy_ ? Work::copy : Work::load, rest.first, bytes, deadline);
   if (!result) co_return result.error();

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include "node/blobs/check_ahead_driver.hpp"
 
 namespace waggle::node {
 
@@ -63,7 +64,8 @@ class LocalReader final : public content::BlobReader {
   bool is_retained_;                        ///< false for a blob in containerd's store
   ops::Protocol protocol_;
   bool needs_copy_;
-  std::shared_ptr<Bytes> copy_;  ///< shared with the worker that fills it
+  std::shared_ptr<CheckAhead> ahead_;  ///< from the first chunk that needs a check
+  std::shared_ptr<Bytes> copy_;        ///< shared with the worker that fills it
 };
 
 }  // namespace waggle::node

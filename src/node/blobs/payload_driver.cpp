@@ -23,6 +23,7 @@ namespace asio = boost::asio;
 using transfer::ChunkVerdict;
 
 constexpr std::size_t served_max = 64;
+constexpr std::size_t check_lists_max = 64;
 /// Above this size a blob of containerd's that has no sidecar is not hashed before its first byte
 /// is served. containerd verified it, and ContentStoreDriver withdraws it when it is written to.
 constexpr std::uint64_t hashed_first_bytes_max = 128 * limits::MiB;
@@ -71,18 +72,24 @@ struct ChunkCheck {
   bool whole = false;  ///< the pass went over all of the blob
   bool is_hung = false;
   cache::FileStamp stamp;
+  std::shared_ptr<const std::vector<Midstate>> list{};
 };
 
-/// One chunk against its links; all of the blob when they are lost.
+/// One chunk against its links; all of the blob when they are lost. @param known  those links;
+/// null: they are read
 ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const cache::BlobFile& blob,
-                       ChunkIndex chunk, const std::function<void(cache::MidstateList)>& keep) {
+                       ChunkIndex chunk, std::shared_ptr<const std::vector<Midstate>> known,
+                       const std::function<void(cache::MidstateList)>& keep) {
   const BlobLayout layout(blob.size());
   ChunkCheck result;
   result.stamp = stamp_of(blob);
   if (result.stamp.size != blob.size()) return result;
-  const auto list = store.read_midstates(digest);
-  if (!list || list->midstates.size() + 1 != layout.chunk_count()) {
-    if (!list && blob.store() == cache::BlobFile::Store::containerd &&
+  if (!known) {
+    if (auto list = store.read_midstates(digest))
+      known = std::make_shared<std::vector<Midstate>>(std::move(list->midstates));
+  }
+  if (!known || known->size() + 1 != layout.chunk_count()) {
+    if (!known && blob.store() == cache::BlobFile::Store::containerd &&
         blob.size() > hashed_first_bytes_max) {
       result.sound = true;
       return result;
@@ -94,8 +101,9 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
   }
   Bytes bytes(layout.chunk_size(chunk));
   result.sound = blob.read(layout.chunk_offset(chunk), bytes) &&
-                 transfer::verify_chunk(transfer::link_proof(list->midstates, layout, chunk),
-                                        digest, layout, chunk, bytes);
+                 transfer::verify_chunk(transfer::link_proof(*known, layout, chunk), digest, layout,
+                                        chunk, bytes);
+  if (result.sound && !known->empty()) result.list = std::move(known);
   return result;
 }
 
@@ -107,6 +115,7 @@ PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& s
       store_(store),
       other_store_(std::move(other_store)),
       backlog_(mirror::open_files_max),
+      checks_ahead_max_(2 * threads),
       readers_(std::max<std::size_t>(1, threads)),
       calculators_(std::max<std::size_t>(1, threads)),
       pool_(std::max<std::size_t>(1, threads)),
@@ -614,9 +623,10 @@ void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, s
   auto& waiting = checking_[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
+  const auto listed = check_lists_.find(digest);
   read_disk<ChunkCheck>(
-      [this, digest, blob, chunk] {
-        return check_chunk(store_, digest, *blob, chunk,
+      [this, digest, blob, chunk, known = listed == check_lists_.end() ? nullptr : listed->second] {
+        return check_chunk(store_, digest, *blob, chunk, known,
                            [this](cache::MidstateList list) { keep_midstates(std::move(list)); });
       },
       [this, key, digest, chunk, count = layout.chunk_count()](const ChunkCheck& check) {
@@ -625,6 +635,9 @@ void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, s
         } else if (check.sound) {
           checked_.checked(steady_now(), digest, check.stamp, count, chunk);
         }
+        check_lists_.erase(digest);
+        if (check_lists_.size() >= check_lists_max) check_lists_.clear();
+        if (check.list) check_lists_[digest] = check.list;
         const auto answered = checking_.extract(key);
         const auto error = check.is_hung ? cache::CacheError::hung : cache::CacheError::corrupt;
         for (const auto& answer : answered.mapped())

@@ -171,6 +171,12 @@ class PayloadDriver {
   void check(const Digest& digest, const cache::BlobHandle& blob, std::uint64_t offset,
              std::function<void(Result<void>)> done);
 
+  /// True if the blob's chunks can be checked one by one, and a further check would hardly delay
+  /// other reads.
+  [[nodiscard]] bool can_check_ahead(const Digest& digest) const {
+    return checking_.size() < checks_ahead_max_ && check_lists_.contains(digest);
+  }
+
  private:
   using BufferKey = std::tuple<SwarmId, ChunkIndex, SessionId>;
   template <typename Handle>
@@ -229,6 +235,9 @@ class PayloadDriver {
   cache::CheckedChunks checked_;
   using CheckKey = std::tuple<Digest, std::uint64_t, ChunkIndex>;  ///< with the file's inode
   std::map<CheckKey, std::vector<std::function<void(Result<void>)>>> checking_;
+  /// The midstates of the blobs that were checked last, so that no chunk reads them again.
+  std::map<Digest, std::shared_ptr<const std::vector<Midstate>>> check_lists_;
+  std::size_t checks_ahead_max_;
   std::map<Digest, std::vector<ListLoaded>> loading_lists_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   DiskWaits read_waits_;
