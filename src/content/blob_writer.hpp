@@ -32,6 +32,7 @@ class BlobWriter {
   /// The hints for sha256_in_steps() in the next write. Optional.
   virtual void expect_steps(std::span<const Midstate> /*hints*/) {}
   /// What sha256_in_steps() returned in the last write. Only the cache's own writers know it.
+  /// @pre that write has succeeded, and no other has begun
   [[nodiscard]] virtual std::span<const Midstate> last_steps() const { return {}; }
   /// Appends the block. Hashing and writing happen on a worker.
   virtual void async_write(std::shared_ptr<const Bytes> block, Callback<void> done) = 0;

@@ -25,9 +25,21 @@ Result<void> NewBlob::write(ByteView bytes) {
 }
 
 void NewBlob::add_to_hash(ByteView bytes, std::span<const Midstate> hints) {
-  static_assert(limits::chunk_bytes_min % sha256_step_bytes == 0);
-  std::uint64_t step = hash_.length() / sha256_step_bytes;
+  const std::uint64_t length = hash_.length();
   last_steps_ = sha256_in_steps(hash_, bytes, hints);
+  keep_chunk_states(length);
+}
+
+void NewBlob::add_steps(std::vector<Midstate> steps) {
+  const std::uint64_t length = hash_.length();
+  hash_ = Sha256(steps.back(), length + steps.size() * sha256_step_bytes);
+  last_steps_ = std::move(steps);
+  keep_chunk_states(length);
+}
+
+void NewBlob::keep_chunk_states(std::uint64_t length) {
+  static_assert(limits::chunk_bytes_min % sha256_step_bytes == 0);
+  std::uint64_t step = length / sha256_step_bytes;
   for (const Midstate& state : last_steps_) {
     if (++step * sha256_step_bytes % limits::chunk_bytes_min == 0) states_.push_back(state);
   }

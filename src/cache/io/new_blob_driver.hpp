@@ -26,6 +26,9 @@ class NewBlob {
   Result<void> write(ByteView bytes);
   /// @param hints  see sha256_in_steps()
   void add_to_hash(ByteView bytes, std::span<const Midstate> hints);
+  /// The same for bytes whose steps the caller has verified. @pre they are whole steps, as were all
+  /// earlier bytes
+  void add_steps(std::vector<Midstate> steps);
   /// What sha256_in_steps() has returned for the last bytes.
   [[nodiscard]] const std::vector<Midstate>& last_steps() const { return last_steps_; }
   /// As WriteBack::is_due() and run().
@@ -41,6 +44,9 @@ class NewBlob {
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
+  /// @param length  of the bytes before last_steps_
+  void keep_chunk_states(std::uint64_t length);
+
   File file_;
   std::string path_;
   WriteBack write_back_;

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <mutex>
 #include <utility>
+#include "base/crypto/sha256_steps.hpp"
 
 namespace waggle::node {
 namespace {
@@ -48,6 +49,11 @@ class CacheWriters::Writer final : public content::BlobWriter {
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
 
+  void expect(std::uint64_t size) override {
+    const Inventory& inventory = owner_.core_.inventory();
+    can_fit_ = inventory.space_of(std::min(size, limits::blob_bytes_max)) <= inventory.room_bytes();
+  }
+
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
     uncommitted_bytes_ += block->size();
     owner_.core_.inventory().add_uncommitted(block->size());
@@ -56,8 +62,10 @@ class CacheWriters::Writer final : public content::BlobWriter {
       owner_.open_segment_bytes_ += block->size();
     }
     CoreLoop& core = owner_.core_;
-    const bool has_room = core.inventory().make_room_to_write(
-        core.now(), 0, kind_, owner_.open_segment_bytes_ - segment_bytes_);
+    const std::uint64_t evictions = core.inventory().eviction_count();
+    const bool has_room =
+        can_fit_ && core.inventory().make_room_to_write(
+                        core.now(), 0, kind_, owner_.open_segment_bytes_ - segment_bytes_);
     core.pump();
     auto finish = owner_.payload_.write_waits().guard<bool>(
         [this, alive = alive_, done = std::move(done)](bool is_written) {
@@ -67,7 +75,6 @@ class CacheWriters::Writer final : public content::BlobWriter {
             return done(mirror::MirrorError::not_stored);
           }
           written_ = {file_->blob->hash().finish(), file_->blob->hash().length()};
-          last_steps_ = file_->blob->last_steps();
           descriptor_ = file_->blob->file().descriptor();
           done({});
         },
@@ -82,13 +89,18 @@ class CacheWriters::Writer final : public content::BlobWriter {
                     file_, std::move(block), std::exchange(hints_, {}), std::move(report))] {
       write->run(store, payload);
     };
-    post_task(owner_.payload_.workers(), std::move(job));
+    // On a full disk, the evicted files must be gone first.
+    const bool has_evicted = core.inventory().eviction_count() != evictions;
+    post_task(has_evicted ? owner_.payload_.ordered_workers() : owner_.payload_.workers(),
+              std::move(job));
   }
 
   void expect_steps(std::span<const Midstate> hints) override {
     hints_.assign(hints.begin(), hints.end());
   }
-  [[nodiscard]] std::span<const Midstate> last_steps() const override { return last_steps_; }
+  [[nodiscard]] std::span<const Midstate> last_steps() const override {
+    return file_->blob->last_steps();
+  }
   [[nodiscard]] int descriptor() const override { return descriptor_; }
   [[nodiscard]] content::Piece written() const override { return written_; }
 
@@ -133,7 +145,8 @@ class CacheWriters::Writer final : public content::BlobWriter {
     }
   };
 
-  /// A large block is hashed on a second thread while it is written.
+  /// A large block is hashed on a second thread while it is written. With hints, each MiB of it has
+  /// a thread.
   class BlockWrite : public std::enable_shared_from_this<BlockWrite> {
    public:
     BlockWrite(std::shared_ptr<OpenFile> file, std::shared_ptr<const Bytes> block,
@@ -146,7 +159,13 @@ class CacheWriters::Writer final : public content::BlobWriter {
     void run(cache::StoreDriver& store, PayloadDriver& payload) {
       if (!file_->open(store)) return report_(false);
       const auto self = shared_from_this();
-      if (block_->size() >= limits::MiB) {
+      if (hints_.size() > steps_per_piece && hints_.size() * sha256_step_bytes == block_->size() &&
+          file_->blob->hash().length() % sha256_step_bytes == 0) {
+        const std::size_t count = (hints_.size() + steps_per_piece - 1) / steps_per_piece;
+        open_pieces_ = count;
+        for (std::size_t i = 0; i < count; ++i)
+          post_task(payload.calculators(), [self, i] { self->check_hints(i * steps_per_piece); });
+      } else if (block_->size() >= limits::MiB) {
         post_task(payload.calculators(), [self] { self->hash(); });
       } else {
         hash();
@@ -160,6 +179,21 @@ class CacheWriters::Writer final : public content::BlobWriter {
     }
 
    private:
+    static constexpr std::size_t steps_per_piece = limits::MiB / sha256_step_bytes;
+
+    void check_hints(std::size_t first) {
+      const Sha256& before = file_->blob->hash();
+      const std::size_t offset = first * sha256_step_bytes;
+      const auto hints =
+          std::span(hints_).subspan(first, std::min(steps_per_piece, hints_.size() - first));
+      Sha256 state(first == 0 ? before.midstate() : hints_[first - 1], before.length() + offset);
+      const ByteView bytes = ByteView(*block_).subspan(offset, hints.size() * sha256_step_bytes);
+      if (!std::ranges::equal(sha256_in_steps(state, bytes, hints), hints)) has_wrong_hint_ = true;
+      if (--open_pieces_ > 0) return;
+      if (has_wrong_hint_) return hash();
+      file_->blob->add_steps(hints_);
+      end_half();
+    }
     void hash() {
       file_->blob->add_to_hash(*block_, hints_);
       end_half();
@@ -174,6 +208,8 @@ class CacheWriters::Writer final : public content::BlobWriter {
     std::function<void(bool)> report_;
     bool is_written_ = false;
     std::atomic<int> open_halves_ = 2;
+    std::atomic<std::size_t> open_pieces_ = 0;
+    std::atomic<bool> has_wrong_hint_ = false;
   };
 
   CacheWriters& owner_;
@@ -182,12 +218,12 @@ class CacheWriters::Writer final : public content::BlobWriter {
   std::shared_ptr<OpenFile> file_ = std::make_shared<OpenFile>();
   content::Piece written_{sha256_of({}), 0};
   std::vector<Midstate> hints_;
-  std::vector<Midstate> last_steps_;
   int descriptor_ = -1;
   std::uint64_t uncommitted_bytes_ = 0;
   std::uint64_t segment_bytes_ = 0;
   bool is_held_ = false;
   bool has_begun_ = false;
+  bool can_fit_ = true;  ///< if not, it fails before it evicts anything
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

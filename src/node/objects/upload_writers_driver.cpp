@@ -169,7 +169,10 @@ class UploadWriters::Writer final : public content::BlobWriter {
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
 
-  void expect(std::uint64_t size) override { expected_bytes_ = size; }
+  void expect(std::uint64_t size) override {
+    expected_bytes_ = size;
+    local_->expect(size);
+  }
 
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
     size_ += block->size();

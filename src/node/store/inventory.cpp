@@ -65,6 +65,7 @@ void Inventory::other_store_found(TimePoint now, const Digest& digest, std::uint
   OtherCopy& copy = other_store_[digest];
   other_bytes_ += size - copy.size;
   copy = {size, now};
+  report_change(digest);
   update_flags(digest);
   host_.serve(now, digest, size);
   announce(now, digest, size);
@@ -109,6 +110,7 @@ bool Inventory::add_slices(TimePoint now, const Digest& whole,
     }
     host_.serve(now, digest, size);
     if (announces_parts()) announce(now, digest, size);
+    report_change(digest);
   }
   host_.settle(now);
   return true;
@@ -168,6 +170,7 @@ void Inventory::close_blob(TimePoint now, const transfer::CloseBlob& close) {
   const auto& [digest, origin] = partial->second.key;
   catalog_.end(now, digest, origin);
   if (close.discard || partial->second.is_temporary) catalog_.erase({digest, origin});
+  report_change(digest);
   partials_.erase(partial);
 }
 
@@ -256,7 +259,7 @@ void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
   if (catalog_.pinned_disk_bytes() <= catalog_.quota_bytes()) return overdrawn_.clear();
   if (size_here(digest)) return;
   std::erase_if(overdrawn_, [this](const auto& blob) { return !holds_.is_protected(blob.first); });
-  const std::uint64_t space = size + catalog_.overhead_of(size);
+  const std::uint64_t space = space_of(size);
   std::uint64_t total = space;
   for (const auto& [other, bytes] : overdrawn_) total += bytes;
   if (total <= overdraft_bytes_max && space <= disk_room_bytes()) overdrawn_[digest] = space;
@@ -364,6 +367,17 @@ std::uint64_t Inventory::disk_room_bytes() const {
   return free - std::min(free, min_free_bytes_);
 }
 
+std::uint64_t Inventory::spare_disk_bytes() const {
+  const std::uint64_t free = disk_free_bytes() - std::min(disk_free_bytes(), min_free_bytes_);
+  return free - std::min(free, catalog_.reserved());
+}
+
+std::uint64_t Inventory::spare_bytes() const {
+  const std::uint64_t taken = catalog_.disk_bytes() + catalog_.reserved() + uncommitted_bytes_;
+  return std::min(spare_disk_bytes(),
+                  catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), taken));
+}
+
 void Inventory::update_flags(const Digest& digest) {
   update_own_flags(digest);
   if (slices_.slice_count() == 0) return;
@@ -386,6 +400,7 @@ void Inventory::blob_stored(TimePoint now, const Digest& digest, std::uint64_t s
   const auto kind = expected_kinds_.extract(digest);
   if (kind) catalog_.set_kind(digest, kind.mapped());
   if (announces_parts() || (!kind && !is_piece(digest))) announce(now, digest, size);
+  report_change(digest);
 }
 
 void Inventory::forget_blob(TimePoint now, const Digest& digest) {
@@ -398,6 +413,7 @@ void Inventory::forget_blob(TimePoint now, const Digest& digest) {
       host_.serve(now, blob, std::nullopt);
       withdraw(now, blob);
     }
+    report_change(blob);
   }
 }
 
@@ -483,6 +499,7 @@ cache::KeeperTest Inventory::keeper_test(TimePoint now) {
     keepers_since_ = now;
   }
   return [this, tests = std::size_t{0}](const Digest& digest) mutable {
+    if (may_be_in_use_ && may_be_in_use_(digest)) return true;
     if (++tests > keeper_tests_max) return false;
     if (keepers_.contains(digest)) return true;
     if (!cache::is_keeper(id_key_, self_, host_.holders_of(digest), digest)) return false;

@@ -64,6 +64,12 @@ class Inventory {
   /// @param host  must outlive the object
   Inventory(const InventoryConfig& config, const NodeId& self, const IdKey& id_key, Host& host);
 
+  /// Names who is told when a blob is stored or gone, or its commit has ended. It is called inside
+  /// an input, so it must not make one.
+  void on_blob_changed(std::function<void(const Digest&)> listener) {
+    blob_changed_ = std::move(listener);
+  }
+
   /// The store has a complete blob that no swarm of this run has committed.
   void content_found(TimePoint now, const Digest& digest, std::uint64_t size, TimePoint last_use,
                      bool pinned = false);
@@ -94,7 +100,10 @@ class Inventory {
 
   /// A reader has a blob whole, which is now written without a swarm. False if that has begun.
   bool begin_writing(const Digest& digest) { return being_written_.insert(digest).second; }
-  void end_writing(const Digest& digest) { being_written_.erase(digest); }
+  void end_writing(const Digest& digest) {
+    being_written_.erase(digest);
+    report_change(digest);
+  }
   [[nodiscard]] const std::unordered_set<Digest>& being_written() const { return being_written_; }
   /// True if all of the blob's bytes are here, and wait for the disk.
   [[nodiscard]] bool is_committing(const Digest& digest) const;
@@ -124,6 +133,9 @@ class Inventory {
   /// node with many blobs does not announce them.
   void set_piece_test(std::function<bool(const Digest&)> test) { is_piece_ = std::move(test); }
 
+  /// Tells the blobs that may be in use unseen. They are evicted as late as those that the node
+  /// keeps for the cluster.
+  void set_use_test(std::function<bool(const Digest&)> test) { may_be_in_use_ = std::move(test); }
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
   /// The same for further bytes of a new blob, together with all uncommitted bytes.
@@ -142,6 +154,10 @@ class Inventory {
   }
   /// Reports the file system's free space, as measured just now.
   void disk_measured(std::uint64_t free_bytes);
+  /// Files beside the cache take so much more of the disk, or less. This holds until the next
+  /// measurement.
+  void disk_taken(std::uint64_t bytes) { disk_space_bytes_ -= std::min(disk_space_bytes_, bytes); }
+  void disk_returned(std::uint64_t bytes) { disk_space_bytes_ += bytes; }
   /// Evicts down to the quota and the minimum free space.
   void upkeep(TimePoint now);
   /// Does both.
@@ -182,6 +198,17 @@ class Inventory {
   [[nodiscard]] std::uint64_t room_bytes() const {
     return std::min(quota_room_bytes(), disk_room_bytes());
   }
+  /// What new blobs can take without an eviction: on the disk, and also under the quota.
+  [[nodiscard]] std::uint64_t spare_disk_bytes() const;
+  [[nodiscard]] std::uint64_t spare_bytes() const;
+  /// False if so many bytes need an eviction, and the node does not know its replicas yet.
+  [[nodiscard]] bool can_make_room(std::uint64_t bytes) const {
+    return knows_replicas_ || catalog_.by_use().empty() || bytes <= spare_bytes();
+  }
+  /// What a blob of this size takes of the room.
+  [[nodiscard]] std::uint64_t space_of(std::uint64_t size) const {
+    return size == 0 ? 0 : size + catalog_.overhead_of(size);
+  }
   [[nodiscard]] const DiskStatus& disk() const { return disk_; }
   /// The disk's state, which is also `full` if no eviction can restore the minimum free space.
   [[nodiscard]] DiskState disk_state() const;
@@ -198,6 +225,9 @@ class Inventory {
   /// Brings the catalog's `pinned` and `redundant` up to date.
   void update_flags(const Digest& digest);
   void update_own_flags(const Digest& digest);
+  void report_change(const Digest& digest) const {
+    if (blob_changed_) blob_changed_(digest);
+  }
   void blob_stored(TimePoint now, const Digest& digest, std::uint64_t size);
   /// Stops serving and announcing a blob that has left the cache, and its slices, as far as they
   /// have no other copy.
@@ -231,6 +261,8 @@ class Inventory {
   std::map<Digest, std::uint64_t> overdrawn_;  ///< with their space on the disk
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;
+  std::function<bool(const Digest&)> may_be_in_use_;
+  std::function<void(const Digest&)> blob_changed_;
   std::map<SwarmId, transfer::CreateBlob> partials_;  ///< what each open swarm writes to
   std::map<Digest, cache::CopyKind> expected_kinds_;  ///< none is ordinary
   std::unordered_set<Digest> being_written_;
