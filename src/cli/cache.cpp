@@ -66,6 +66,8 @@ int run_image_job(const Options& options, const std::string& path, const std::st
   if (!reply) return exit_failed;
   progress.clear();
   Json job = newest_of(*reply, image);
+  // waggled has forgotten the job, as after a restart, so its outcome is unknown.
+  if (job.empty()) return run_image_job(options, path, typed, query, action, done_word);
   job["resolved"] = *name;
   print_warning(job);
   const bool failed = job.value("state", "") == "failed";
