@@ -36,6 +36,7 @@ asio_args = ['-DBOOST_ASIO_SEPARATE_COMPILATION']
 asio_lib = static_library('waggle_asio',
   'io/asio_driver.cpp',
   'io/async_driver.cpp',
+  'io/waits_driver.cpp',
   'io/process_limits_driver.cpp',
   'io/name_lookup_driver.cpp',
   'io/socket_address_driver.cpp',

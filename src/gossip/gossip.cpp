@@ -476,6 +476,8 @@ std::uint64_t Gossip::name_clock_ms(std::uint64_t key64) const {
   return impl_->announcements.name_clock_ms(key64);
 }
 
+std::uint64_t Gossip::name_write_count() const { return impl_->announcements.name_write_count(); }
+
 bool Gossip::expects_members() const {
   return !impl_->membership.without_hints() || impl_->hints_expected;
 }

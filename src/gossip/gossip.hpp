@@ -211,6 +211,8 @@ class Gossip {
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
   /// When that record was observed, in ms since 1970; 0 if there is none.
   [[nodiscard]] std::uint64_t name_clock_ms(std::uint64_t key64) const;
+  /// Grows whenever a name changes.
+  [[nodiscard]] std::uint64_t name_write_count() const;
   /// True when a join hint names another node or a multicast group, or is not resolved yet.
   [[nodiscard]] bool expects_members() const;
   /// True once a root matched one peer, or 10 s passed since the start, or there is nobody to ask.

@@ -81,6 +81,7 @@ void CoreLoop::pump() {
   is_pumping_ = true;
   run_or_terminate([this] { deliver_outputs(); });
   is_pumping_ = false;
+  waits_.notify();
   // The inputs that are ready now run first, and their messages share the datagrams.
   if (distributor_.has_unsent_claims() && !std::exchange(is_flush_posted_, true)) {
     post_task(timer_.get_executor(), [this] {

@@ -12,6 +12,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include "base/io/waits_driver.hpp"
 
 namespace waggle::node {
 
@@ -58,6 +59,8 @@ class CoreLoop {
   /// As Distributor::send_on_session, and pumps.
   void send_on_session(const NodeId& to, AppKind kind, ByteView payload);
 
+  /// Notified after each input, so the conditions must be cheap.
+  [[nodiscard]] const Waits& waits() const { return waits_; }
   [[nodiscard]] TimePoint now() const;
   /// False if a timeout of the core is overdue by limits::core_timeout_delay_max.
   [[nodiscard]] bool is_turning() const;
@@ -84,6 +87,7 @@ class CoreLoop {
   std::map<AppKind, AppHandler> app_handlers_;
   std::function<void()> members_handler_;
   boost::asio::steady_timer timer_;
+  Waits waits_{timer_.get_executor()};
   bool is_pumping_ = false;
   bool is_in_batch_ = false;
   bool is_flush_posted_ = false;  ///< of the claim messages

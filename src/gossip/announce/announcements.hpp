@@ -130,6 +130,7 @@ class Announcements {
   [[nodiscard]] std::optional<std::uint64_t> content_size(const Digest& digest) const;
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
   [[nodiscard]] std::uint64_t name_clock_ms(std::uint64_t key64) const;
+  [[nodiscard]] std::uint64_t name_write_count() const { return replicas_.names().write_count(); }
   [[nodiscard]] bool is_log_syncing() const { return barrier_.is_waiting(); }
   /// True once this node's root has equalled a peer's.
   [[nodiscard]] bool matched_root() const { return reconciler_.matched_root(); }

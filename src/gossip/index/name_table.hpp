@@ -30,6 +30,8 @@ class NameTable {
   [[nodiscard]] std::vector<std::shared_ptr<const SignedName>> names_from(std::uint64_t key64,
                                                                           std::size_t count) const;
   [[nodiscard]] std::size_t size() const { return names_.size(); }
+  /// Grows with each name that is taken.
+  [[nodiscard]] std::uint64_t write_count() const { return written_; }
   void check_invariants() const;
 
  private:
