@@ -441,6 +441,19 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/publications:
+    get:
+      summary: Fetch a publication, and send its files. Unix sockets only.
+      operationId: getPublication
+      parameters:
+        - { name: what, in: query, required: true, schema: { type: string }, description: "waggle://NAME[@VERSION]" }
+        - { name: include, in: query, required: false, schema: { type: array, items: { type: string } } }
+        - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
+      responses:
+        "200":
+          description: frames, of which the last has the result; see docs/reference/publication-format.md
+          content: { application/octet-stream: { schema: { type: string, format: binary } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Publish a tree of files. Unix sockets only.
       operationId: publish
@@ -449,6 +462,7 @@ paths:
         - { name: public, in: query, required: false, schema: { type: boolean } }
         - { name: keep, in: query, required: false, schema: { type: integer, minimum: 1, maximum: 1000 } }
         - { name: draft, in: query, required: false, schema: { type: string }, description: a random id by which other nodes follow }
+        - { name: can_hash, in: query, required: false, schema: { type: boolean }, description: "the caller answers a 428 with the files' digests" }
       requestBody:
         description: see docs/reference/publication-format.md
         content: { application/octet-stream: { schema: { type: string, format: binary } } }
@@ -464,6 +478,7 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
+        "428": { $ref: "#/components/responses/Error" }
   /api/v1/jobs:
     get:
       summary: This node's running jobs, and the mounts whose results wait for their callers.

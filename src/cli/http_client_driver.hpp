@@ -36,9 +36,9 @@ struct ApiReply {
                                         const std::string& authorization = {},
                                         const std::function<bool()>& is_cancelled = {});
 
-/// GETs a stream of server-sent events. After the status 200, `take` gets an empty piece and then
-/// each piece of the body, until it returns false or nothing arrives for 45 s. The body of any
-/// other status is returned. Errors as for call_api.
+/// GETs a stream, such as one of server-sent events. After the status 200, `take` gets an empty
+/// piece and then each piece of the body, until it returns false or nothing arrives for 45 s. The
+/// body of any other status is returned. Errors as for call_api.
 [[nodiscard]] Result<ApiReply> stream_api(const std::string& api, const std::string& path,
                                           const std::string& last_event_id,
                                           const std::function<bool(std::string_view)>& take,

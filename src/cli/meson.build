@@ -20,6 +20,7 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'publish/get_publication_driver.cpp',
   'publish/link_rules.cpp',
   'publish/local_tree_driver.cpp',
+  'publish/tree_receiver_driver.cpp',
   'publish/publish_verb_driver.cpp',
   'commands/mount_verbs_driver.cpp',
   'commands/node_command_driver.cpp',

@@ -4,7 +4,6 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -24,6 +23,7 @@
 #include <filesystem>
 #include <system_error>
 #include <thread>
+#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::mirror {
 namespace {
@@ -50,10 +50,6 @@ std::string mount_id_of(const Descriptor& descriptor) {
   const auto info = read_file("/proc/self/fdinfo/" + std::to_string(descriptor.get()), 4096);
   const std::size_t begin = info ? info->find("mnt_id:") : std::string::npos;
   return begin == std::string::npos ? "" : info->substr(begin, info->find('\n', begin) - begin);
-}
-
-std::string descriptor_path(const Descriptor& descriptor) {
-  return "/proc/self/fd/" + std::to_string(descriptor.get());
 }
 
 /// In a user namespace, a remount must repeat the flags that the mount has.
@@ -133,6 +129,12 @@ ModelError foreign_link_error(const std::string& path) {
           "umount` where it was made, or with rm if nobody uses it"};
 }
 
+ModelError already_mounted(const std::string& path, const std::string& name,
+                           const std::string& version) {
+  return {quote_name(path) + " already shows " + name + " at " + version +
+          "; use --replace, or run `waggle umount` first"};
+}
+
 std::string mount_path_of(const std::string& typed) {
   std::error_code error;
   std::filesystem::path path = std::filesystem::absolute(typed, error).lexically_normal();
@@ -162,10 +164,9 @@ ModelResult<MountPoint> MountPoint::open_below(const std::string& root, const st
   point.shown_ = (std::filesystem::path(root) / relative).string();
   const Descriptor base(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!base.is_open()) return point.failure("open", errno);
-  SnapshotOptions options;
-  options.is_world_readable = true;
+  const TreeRights rights = TreeRights::world_readable();
   point.parent_ =
-      open_directory_of(base.get(), relative, parents == Parents::create ? &options : nullptr);
+      open_directory_of(base.get(), relative, parents == Parents::create ? &rights : nullptr);
   if (!point.parent_.is_open()) return point.failure("open", errno);
   return point;
 }
@@ -206,7 +207,8 @@ Descriptor MountPoint::lock() const {
 
 std::string MountPoint::linked_tree() const {
   std::error_code error;
-  const auto tree = std::filesystem::read_symlink(descriptor_path(parent_) + "/" + name_, error);
+  const auto tree =
+      std::filesystem::read_symlink(descriptor_path(parent_.get()) + "/" + name_, error);
   return !error && is_volume_tree(tree) ? tree.string() : "";
 }
 
@@ -240,7 +242,7 @@ bool MountPoint::may_have_link_to(const std::string& volume) const {
       return errno != EINVAL && errno != ENOENT;
     return fs::path(target.data()).parent_path().filename() == volume;
   };
-  const fs::path parent = descriptor_path(parent_);
+  const fs::path parent = descriptor_path(parent_.get());
   if (may_be_link(parent / name_)) return true;
   std::error_code error;
   for (fs::directory_iterator entry(parent, error), end; !error && entry != end;
@@ -267,7 +269,7 @@ ModelResult<void> MountPoint::check_vacant() const {
     return errno == ENOENT ? ModelResult<void>() : failure("open", errno);
   std::error_code error;
   if (S_ISDIR(status.st_mode) &&
-      std::filesystem::is_empty(descriptor_path(parent_) + "/" + name_, error))
+      std::filesystem::is_empty(descriptor_path(parent_.get()) + "/" + name_, error))
     return {};
   if (error) return failure("open", error.value());
   if (!linked_tree().empty()) return foreign_link_error(shown_);
@@ -298,8 +300,8 @@ int MountPoint::try_bind(const std::string& tree, bool is_beneath) const {
         ::syscall(open_tree_call, AT_FDCWD, tree.c_str(), clones_tree | O_CLOEXEC)));
     is_bound = clone.is_open() && mount_beneath(clone.get(), target.get());
   } else if (is_bound) {
-    is_bound =
-        ::mount(tree.c_str(), descriptor_path(target).c_str(), nullptr, MS_BIND, nullptr) == 0;
+    is_bound = ::mount(tree.c_str(), descriptor_path(target.get()).c_str(), nullptr, MS_BIND,
+                       nullptr) == 0;
   }
   const int number = is_bound ? 0 : errno;
   ::umount2(tree.c_str(), MNT_DETACH);
@@ -347,7 +349,7 @@ ModelResult<std::string> MountPoint::replace(const std::string& tree) const {
     ::unlinkat(parent_.get(), staged.c_str(), 0);
   } else {
     number = try_bind(tree, true);
-    const std::string path = descriptor_path(parent_) + "/" + name_;
+    const std::string path = descriptor_path(parent_.get()) + "/" + name_;
     if (number == 0 && ::umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) != 0) number = errno;
   }
   if (number != 0) return failure("replace", number);
@@ -360,10 +362,11 @@ ModelResult<void> MountPoint::overlay(const std::string& tree) const {
   const Descriptor target = files.is_open() ? open_target() : Descriptor();
   if (!target.is_open()) return failure("mount " + quote_name(tree) + " on", errno);
   // The kernel wants two layers; the empty target is the second.
-  const std::string layers = "lowerdir=" + descriptor_path(files) + ":" + descriptor_path(target);
+  const std::string layers =
+      "lowerdir=" + descriptor_path(files.get()) + ":" + descriptor_path(target.get());
   const auto mount_with = [&target](const std::string& options) {
-    return ::mount("waggle", descriptor_path(target).c_str(), "overlay", read_only_mount_flags,
-                   options.c_str()) == 0;
+    return ::mount("waggle", descriptor_path(target.get()).c_str(), "overlay",
+                   read_only_mount_flags, options.c_str()) == 0;
   };
   // With a fixed context, the container runtime does not try to relabel the read-only files.
   if (!selinux_label_of(tree).empty() &&
@@ -378,7 +381,8 @@ ModelResult<void> MountPoint::detach() const {
     return ::unlinkat(parent_.get(), name_.c_str(), 0) == 0 ? ModelResult<void>()
                                                             : failure("remove the link", errno);
   }
-  if (::umount2((descriptor_path(parent_) + "/" + name_).c_str(), UMOUNT_NOFOLLOW) == 0) return {};
+  if (::umount2((descriptor_path(parent_.get()) + "/" + name_).c_str(), UMOUNT_NOFOLLOW) == 0)
+    return {};
   if (errno != EBUSY) return failure("unmount", errno);
   return ModelError{quote_name(shown_) + " is in use; end the processes that have its files open"};
 }

@@ -22,6 +22,8 @@ namespace waggle::mirror {
 /// Why a link to a volume that this node does not list is left alone.
 [[nodiscard]] ModelError foreign_link_error(const std::string& path);
 
+[[nodiscard]] ModelError already_mounted(const std::string& path, const std::string& name,
+                                         const std::string& version);
 /// True if the path's file system is mounted with noexec.
 [[nodiscard]] bool is_noexec(const std::string& path);
 

@@ -57,6 +57,8 @@ void visit_processes(const std::function<bool(int, const std::filesystem::path&)
 
 }  // namespace
 
+bool sees_all_processes() { return ::getpid() != 1 && ::access("/proc/1/mountinfo", R_OK) == 0; }
+
 MountUsers find_mount_users(MountUsers likely) {
   std::set<std::string> sought;
   for (auto& [id, process] : likely) {

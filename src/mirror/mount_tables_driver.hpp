@@ -15,6 +15,8 @@ using MountUsers = std::map<std::string, std::optional<int>>;
 /// unless each one's `likely` process is such a process.
 [[nodiscard]] MountUsers find_mount_users(MountUsers likely);
 
+/// False in a container, and where /proc hides other users' processes.
+[[nodiscard]] bool sees_all_processes();
 /// A process for which `directory` is a link to `tree`, among those that the caller may inspect.
 /// An ordinary user's own job that cannot be inspected counts too. Costs O(processes).
 [[nodiscard]] std::optional<int> find_link_user(const std::string& directory,

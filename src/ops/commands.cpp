@@ -28,7 +28,9 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     return "the parameter '" + name + "' must be true or false";
   }
   if (name == "verb") {
-    command.verb = value;
+    const auto verb = parse_verb(value);
+    if (!verb) return "this version of waggled does not know the command '" + value + "'";
+    command.verb = *verb;
   } else if (name == "what") {
     command.what = value;
   } else if (name == "with") {
@@ -71,13 +73,13 @@ std::optional<NodeCommand> NodeCommand::parse(const Parameters& parameters, std:
     problem = take_command_parameter(command, name, value);
     if (!problem.empty()) return std::nullopt;
   }
-  if (!command.verb.empty()) return command;
+  if (std::ranges::count(parameters, "verb", &Parameters::value_type::first) > 0) return command;
   problem = "the parameter 'verb' is missing";
   return std::nullopt;
 }
 
 Parameters NodeCommand::to_parameters() const {
-  Parameters parameters{{"verb", verb}};
+  Parameters parameters{{"verb", verb_name(verb)}};
   if (!what.empty()) parameters.emplace_back("what", what);
   for (const auto& [flag, member] : command_flags) {
     if (this->*member) parameters.emplace_back(flag, "true");
@@ -103,8 +105,8 @@ std::string NodeCommand::shown_what() const {
 }
 
 std::string NodeCommand::to_string() const {
-  std::string text = verb + (what.empty() ? "" : " " + shown_what()) + (pin ? " --pin" : "") +
-                     (to.empty() ? "" : " --to " + to);
+  std::string text = verb_name(verb) + (what.empty() ? "" : " " + shown_what()) +
+                     (pin ? " --pin" : "") + (to.empty() ? "" : " --to " + to);
   if (!mount.empty()) text += " --mount " + mount;
   if (!layout.empty()) text += " --layout " + layout;
   if (replace) text += " --replace";

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+#include "base/verb.hpp"
 
 namespace waggle::ops {
 
@@ -33,7 +34,7 @@ struct LocalCaller {
 };
 
 struct NodeCommand {
-  std::string verb;  ///< warm, mount, umount, rm, unpin, pause or resume; between nodes also bench
+  Verb verb = Verb::warm;
   std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL; of umount,
                      ///< a directory
   bool pin = false;

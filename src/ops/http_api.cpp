@@ -288,7 +288,7 @@ ApiResponse command_progress(std::string_view text, ApiSource& source, const Api
     if (!is_own) node.progress.volume.clear();
   }
   return api_json({{"id", text},
-                   {"verb", info->command.verb},
+                   {"verb", verb_name(info->command.verb)},
                    {"what", info->command.shown_what()},
                    {"ended", info->has_ended()},
                    {"succeeded", info->has_succeeded()},

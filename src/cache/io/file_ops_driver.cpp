@@ -175,6 +175,13 @@ Result<void> PosixFileOps::sync_directory(const std::string& path) {
 
 Result<void> PosixFileOps::set_read_only(int file) {
   static_cast<void>(::futimens(file, marked_times().data()));
+  // A mount may link to the file, and a program does not start while its file is open for writing.
+  const int reader =
+      ::open(("/proc/self/fd/" + std::to_string(file)).c_str(), O_RDONLY | O_CLOEXEC);
+  if (reader >= 0) {
+    static_cast<void>(::dup3(reader, file, O_CLOEXEC));
+    ::close(reader);
+  }
   return checked(retried([&] { return ::fchmod(file, 0444); }));
 }
 

@@ -60,7 +60,8 @@ class FileOps {
                                   bool waits) = 0;
   virtual Result<void> sync(int file) = 0;
   virtual Result<void> sync_directory(const std::string& path) = 0;
-  /// Mode 0444, and a modification time for which FileStat::is_unchanged() holds.
+  /// Mode 0444, and a modification time for which FileStat::is_unchanged() holds. The descriptor
+  /// then only reads.
   virtual Result<void> set_read_only(int file) = 0;
   virtual Result<void> set_writable(int file) = 0;  ///< mode 0644
   /// Modification time = now; FileStat::is_unchanged() stays as it is. A file that has further

@@ -162,14 +162,14 @@ void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& comman
 
 /// What an operator does with the cache.
 void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache, int& code) {
-  const auto add = [&](const char* name, const char* text) {
-    auto* verb = app.add_subcommand(name, text);
+  const auto add = [&](waggle::Verb name, const char* text) {
+    auto* verb = app.add_subcommand(waggle::verb_name(name), text);
     add_node_selector(*verb, cache.nodes, cache.all);
     verb->callback(
         [&options, &cache, &code, name] { code = run_node_command(options, name, cache); });
     return verb;
   };
-  add("rm", "delete the cached copies of a blob, an image, a model or objects")
+  add(waggle::Verb::rm, "delete the cached copies of a blob, an image, a model or objects")
       ->add_option("WHAT", cache.what, "sha256:..., or a name as for `waggle warm`")
       ->required();
   app.add_subcommand("gc", "delete abandoned downloads, and blobs that containerd also has")
@@ -177,7 +177,7 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
   auto* verify = app.add_subcommand("verify", "check the cached blobs and delete corrupt ones");
   verify->add_option("DIGEST", cache.what, "the blob to check, as sha256:... (default: all)");
   verify->callback([&] { code = run_verify(options, cache.what); });
-  auto* warm = add("warm", "prefetch an image, a model or objects into the cache");
+  auto* warm = add(waggle::Verb::warm, "prefetch an image, a model or objects into the cache");
   warm->add_option("WHAT", cache.what,
                    "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX, "
                    "waggle://NAME or a URL")
@@ -194,7 +194,7 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
            "take a model's matching files from this directory or Hugging Face cache")
       ->check(empty_value_problem);
   add_selection(*warm, cache);
-  add("unpin", "allow pinned content to be evicted again")
+  add(waggle::Verb::unpin, "allow pinned content to be evicted again")
       ->add_option("WHAT", cache.what, "the name given to `waggle warm`, or the digest of one blob")
       ->required();
 }

@@ -154,9 +154,8 @@ std::optional<MountJson> replace_volume(const Options& options, const MountPoint
 }
 
 mirror::ModelError already_mounted(const std::string& directory, const MountJson& mount) {
-  return {fmt::format("{} already shows {} at {}; use --replace, or run `waggle umount` first",
-                      mirror::quote_name(directory), mount.value("name", ""),
-                      short_version(mount.value("version", "")))};
+  return mirror::already_mounted(directory, mount.value("name", ""),
+                                 short_version(mount.value("version", "")));
 }
 
 mirror::ModelError only_alias(const std::string& directory, const MountJson& mount) {
@@ -311,7 +310,7 @@ int run_mount(const Options& options, NodeCommandOptions command) {
   }
   if (command.replace) release_replaced(options, command.mount);
   catch_interruption();
-  const auto job = run_job(options, "mount", command);
+  const auto job = run_job(options, Verb::mount, command);
   if (!job) return exit_failed;
   if (job->value("state", "") != "done") {
     if (options.json) print_json(*job);
@@ -331,7 +330,7 @@ int run_umount(const Options& options, const NodeCommandOptions& command) {
     if (command.mount.starts_with('/'))
       return run_on_nodes(
           options,
-          command_target("umount", command.mount, {.nodes = command.nodes, .all = command.all}),
+          command_target(Verb::umount, command.mount, {.nodes = command.nodes, .all = command.all}),
           format_outcome);
     print_error("with --nodes or --all, the directory must be an absolute path");
     return exit_usage;

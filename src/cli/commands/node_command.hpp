@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+#include "base/verb.hpp"
 
 namespace waggle::cli {
 
@@ -31,17 +32,16 @@ struct NodeCommandOptions {
 /// Starts the command and waits until it has ended on every node that it selects.
 /// @param verb  warm, rm or unpin
 /// @return exit_ok if there was such a node and all succeeded
-[[nodiscard]] int run_node_command(const Options& options, const std::string& verb,
+[[nodiscard]] int run_node_command(const Options& options, Verb verb,
                                    const NodeCommandOptions& command);
 
 /// Runs the command on this node alone, with a progress bar.
 /// @return the job as --json shows it; nullopt after the user was told why it did not begin
-[[nodiscard]] std::optional<nlohmann::ordered_json> run_job(const Options& options,
-                                                            const std::string& verb,
+[[nodiscard]] std::optional<nlohmann::ordered_json> run_job(const Options& options, Verb verb,
                                                             const NodeCommandOptions& command);
 
 /// The API's target that starts the command.
-[[nodiscard]] std::string command_target(const std::string& verb, const std::string& subject,
+[[nodiscard]] std::string command_target(Verb verb, const std::string& subject,
                                          const NodeCommandOptions& command);
 /// The parameters for `nodes` and `all`, each after a "&".
 [[nodiscard]] std::string selector_parameters(const NodeCommandOptions& command);

@@ -55,9 +55,10 @@ std::string s3_authorization() {
 }
 
 /// The argument in the spelling that waggled reads; nullopt after the user was told its fault.
-std::optional<std::string> resolve_subject(const Options& options, const std::string& verb,
+std::optional<std::string> resolve_subject(const Options& options, Verb verb,
                                            const std::string& typed) {
-  if ((verb == "rm" || verb == "unpin") && names_blob(typed)) return resolve_digest(options, typed);
+  if ((verb == Verb::rm || verb == Verb::unpin) && names_blob(typed))
+    return resolve_digest(options, typed);
   if (!names_model(typed) && !names_objects(typed)) return resolve_image(options, typed);
   const mirror::ContentName name = mirror::read_content_name(typed);
   if (const auto* objects = std::get_if<mirror::ObjectReference>(&name))
@@ -126,15 +127,15 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
   });
 }
 
-std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
-  if (verb != "warm") return verb == "rm" ? "freed" : "unpinned";
+std::string job_outcome_text(Verb verb, const NodeCommandOptions& command) {
+  if (verb != Verb::warm) return verb == Verb::rm ? "freed" : "unpinned";
   return std::string(command.pin ? "cached and pinned" : "cached") +
          (command.to.empty() ? "" : ", and written to " + command.to) +
          (command.mount.empty() ? "" : ", and mounted on " + command.mount);
 }
 
 /// Prints what the same verb prints on the routes for an image or a digest.
-int run_job_here(const Options& options, const std::string& verb, NodeCommandOptions command) {
+int run_job_here(const Options& options, Verb verb, NodeCommandOptions command) {
   if (!command.to.empty()) command.to = std::filesystem::absolute(command.to).string();
   if (!command.mount.empty()) command.mount = std::filesystem::absolute(command.mount).string();
   if (!command.from.empty()) command.from = std::filesystem::absolute(command.from).string();
@@ -142,7 +143,7 @@ int run_job_here(const Options& options, const std::string& verb, NodeCommandOpt
   const bool is_name =
       !std::holds_alternative<std::string>(mirror::read_content_name(command.what));
   std::optional<bool> has_copy = true;
-  if (verb == "rm" && is_name && !names_model(command.what))
+  if (verb == Verb::rm && is_name && !names_model(command.what))
     has_copy = is_listed(options, name, command);
   if (!has_copy) return exit_failed;
   const auto report_no_copy = [&name] {
@@ -195,9 +196,9 @@ std::string names_target(const std::string& name, const NodeCommandOptions& comm
   return "/api/v1/names?what=" + mirror::encode_component(name) + selector_parameters(command);
 }
 
-std::string command_target(const std::string& verb, const std::string& subject,
+std::string command_target(Verb verb, const std::string& subject,
                            const NodeCommandOptions& command) {
-  std::string target = "/api/v1/commands?verb=" + verb;
+  std::string target = "/api/v1/commands?verb=" + verb_name(verb);
   const auto add = [&](const std::string& name, const std::string& value) {
     target += "&" + name + "=" + mirror::encode_component(value);
   };
@@ -221,12 +222,12 @@ std::string shown_subject(const std::string& typed) {
   return name.empty() ? typed.substr(0, typed.find('?')) : name;
 }
 
-std::optional<CommandJson> run_job(const Options& options, const std::string& verb,
+std::optional<CommandJson> run_job(const Options& options, Verb verb,
                                    const NodeCommandOptions& command) {
   const auto subject = resolve_subject(options, verb, command.what);
   if (!subject) return std::nullopt;
   std::string authorization = subject->starts_with("s3://") ? s3_authorization() : "";
-  if (verb != "unpin" && names_model(command.what)) {
+  if (verb != Verb::unpin && names_model(command.what)) {
     const auto token = read_hub_token();
     if (!token) {
       print_error(token.error().message);
@@ -234,7 +235,9 @@ std::optional<CommandJson> run_job(const Options& options, const std::string& ve
     }
     if (!token->empty()) authorization = "Bearer " + *token;
   }
-  const char* action = verb == "rm" ? "deleting " : verb == "unpin" ? "unpinning " : "prefetching ";
+  const char* action = verb == Verb::rm      ? "deleting "
+                       : verb == Verb::unpin ? "unpinning "
+                                             : "prefetching ";
   // The query of a URL may hold a token.
   const std::string label = action + subject->substr(0, subject->find('?'));
   const auto reply =
@@ -246,7 +249,7 @@ std::optional<CommandJson> run_job(const Options& options, const std::string& ve
   job.update({{"image", names_objects(command.what) ? shown : command.what},
               {"resolved", shown},
               {"not_cached", CommandJson::array()}});
-  if (verb == "rm") job["freed_bytes"] = job.at("size").get<std::uint64_t>();
+  if (verb == Verb::rm) job["freed_bytes"] = job.at("size").get<std::uint64_t>();
   print_warning(job);
   return job;
 }
@@ -286,20 +289,19 @@ int run_on_nodes(const Options& options, const std::string& target,
   return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
 }
 
-int run_node_command(const Options& options, const std::string& verb,
-                     const NodeCommandOptions& command) {
+int run_node_command(const Options& options, Verb verb, const NodeCommandOptions& command) {
   const bool is_local = command.nodes.empty() && !command.all;
   if (const auto problem = command_usage_problem(command, is_local); !problem.empty()) {
     print_error(problem);
     return exit_usage;
   }
-  if (verb != "unpin") release_deleted_links(options);
-  const bool removes_blob = verb == "rm" && is_blob_to_remove(options, command);
+  if (verb != Verb::unpin) release_deleted_links(options);
+  const bool removes_blob = verb == Verb::rm && is_blob_to_remove(options, command);
   if (is_local && removes_blob) return run_rm(options, command.what);
-  if (is_local && verb != "rm" && command.mount.empty() && !names_model(command.what) &&
+  if (is_local && verb != Verb::rm && command.mount.empty() && !names_model(command.what) &&
       !names_objects(command.what))
-    return verb == "warm" ? run_warm(options, command.what, command.pin)
-                          : run_unpin(options, command.what);
+    return verb == Verb::warm ? run_warm(options, command.what, command.pin)
+                              : run_unpin(options, command.what);
   if (is_local) return run_job_here(options, verb, command);
   const auto subject = removes_blob ? resolve_digest(options, command.what)
                                     : resolve_subject(options, verb, command.what);

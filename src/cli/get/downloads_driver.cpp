@@ -1,7 +1,7 @@
 // Each worker thread has its own connection, and takes the largest file that is left.
 #include "cli/get/downloads_driver.hpp"
 
-#include "mirror/huggingface/file_hasher_driver.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -14,18 +14,19 @@
 #include <mutex>
 #include <random>
 #include <utility>
+#include "base/endpoint.hpp"
 
 namespace waggle::cli {
 namespace {
 
 using mirror::ModelResult;
-using mirror::SnapshotDirectory;
+using mirror::TreeWriter;
 
 /// How often one object may be overwritten while it is downloaded.
 constexpr int overwrites_max = 3;
 
 /// waggled's complete copy, if this user may read it. Layout: docs/reference/cache-format.md
-Descriptor open_cached_blob(const std::string& data_dir, const mirror::ModelFile& file) {
+Descriptor open_cached_blob(const std::string& data_dir, const mirror::TreeFile& file) {
   if (file.hash.size() < 64) return Descriptor();
   const std::string path = data_dir +
                            (file.hash.size() == 64 ? "/blobs/sha256/" : "/blobs/sha512/") +
@@ -35,6 +36,19 @@ Descriptor open_cached_blob(const std::string& data_dir, const mirror::ModelFile
   const bool is_usable = ::fstat(blob.get(), &status) == 0 && S_ISREG(status.st_mode) &&
                          static_cast<std::uint64_t>(status.st_size) == file.size;
   return is_usable ? std::move(blob) : Descriptor();
+}
+
+/// True if this machine's waggled sends all of the file from the cluster's copies. It completes
+/// such a body only with verified bytes.
+bool is_verified_body(const MirrorAccess& access, const MirrorHead& head,
+                      const mirror::TreeFile& file) {
+  const auto address = Endpoint::parse_address(access.url.origin.host, 0);
+  const std::string source = head.header("x-waggle-source");
+  const std::string names = head.header("etag") + head.header("docker-content-digest");
+  return head.status == 200 &&
+         (address ? address->is_loopback() : access.url.origin.host == "localhost") &&
+         (source == "local" || source == "peer") && file.digest() &&
+         names.find(file.hash) != std::string::npos;
 }
 
 class DownloadQueue {
@@ -86,7 +100,7 @@ class DownloadQueue {
 
 class DownloadWorker {
  public:
-  DownloadWorker(DownloadQueue& queue, const SnapshotDirectory& directory,
+  DownloadWorker(DownloadQueue& queue, const TreeWriter& directory,
                  const DownloadSettings& settings, Progress& progress)
       : queue_(queue),
         directory_(directory),
@@ -112,13 +126,13 @@ class DownloadWorker {
   ModelResult<FileSource> stage(Download& download) {
     const auto state = directory_.has(download.file);
     if (!state) return state.error();
-    if (*state == SnapshotDirectory::State::present) return FileSource::present;
+    if (*state == TreeWriter::State::present) return FileSource::present;
     if (const Descriptor blob = open_cached_blob(data_dir_, download.file); blob.is_open()) {
       // The mirror decides who may have a file, even if the caller could read the cache.
       if (const auto allowed = client_.head(download.target); !allowed) return allowed.error();
       // After a failure the mirror is asked, which repairs a corrupt copy.
       if (const auto method = directory_.copy(download.file, blob.get()))
-        return *method == SnapshotDirectory::Method::copy ? FileSource::copy : FileSource::reflink;
+        return *method == TreeWriter::Method::copy ? FileSource::copy : FileSource::reflink;
     }
     // The first attempt may continue wrong bytes from an earlier run or a broken body.
     auto fetched = fetch(download);
@@ -138,9 +152,13 @@ class DownloadWorker {
     auto file = directory_.begin(download.file);
     if (!file) return file.error();
     progress_.add_found(file->size());
+    const auto choose_check = [&](const MirrorHead& head) {
+      if (!is_verified_body(client_.access(), head, download.file)) return file->doubt();
+      static_cast<void>(file->restart(mirror::StagedFile::Check::never));
+    };
     const DownloadSink sink{[&] { return file->size(); },
                             [&](ByteView bytes) { return file->append(bytes); },
-                            [&] { return file->restart(); }};
+                            [&] { return file->restart(); }, choose_check};
     if (auto done = client_.download(download.target, download.file.size, sink, download.etag);
         !done) {
       if (done.error().is_corrupt && download.etag) {
@@ -155,7 +173,7 @@ class DownloadWorker {
   }
 
   DownloadQueue& queue_;
-  const SnapshotDirectory& directory_;
+  const TreeWriter& directory_;
   std::string data_dir_;
   Progress& progress_;
   MirrorClient client_;
@@ -177,15 +195,20 @@ std::string_view to_text(FileSource source) {
   return names.at(static_cast<std::size_t>(source));
 }
 
-ModelResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
-                               mirror::SnapshotOptions options, const DownloadSettings& settings,
-                               Progress& progress) {
-  DownloadQueue queue(downloads, settings.open_bytes_max);
-  options.is_cancelled = [&queue] { return queue.has_failed(); };
+ModelResult<TreeWriter> open_tree(const std::string& directory, mirror::TreeOptions options,
+                                  Progress& progress) {
   options.on_wait = [&] {
     progress.say("waiting for another download into " + mirror::quote_name(directory));
   };
-  auto snapshot = SnapshotDirectory::open(directory, std::move(options));
+  return TreeWriter::open(directory, std::move(options));
+}
+
+ModelResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
+                               mirror::TreeOptions options, const DownloadSettings& settings,
+                               Progress& progress) {
+  DownloadQueue queue(downloads, settings.open_bytes_max);
+  options.hashing = {settings.data_dir, [&queue] { return queue.has_failed(); }};
+  auto snapshot = open_tree(directory, std::move(options), progress);
   if (!snapshot) return snapshot.error();
 
   std::uint64_t total_bytes = 0;
@@ -197,7 +220,7 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
         std::launch::async, [&] { DownloadWorker(queue, *snapshot, settings, progress).run(); }));
   }
   for (std::future<void>& worker : workers) worker.get();
-  std::vector<mirror::ModelFile> files;
+  std::vector<mirror::TreeFile> files;
   files.reserve(downloads.size());
   for (const Download& download : downloads) files.push_back(download.file);
   if (!queue.has_failed()) return snapshot->publish(files);
@@ -222,7 +245,7 @@ ModelResult<void> download_file(Download& download, const std::filesystem::path&
                                 const DownloadSettings& settings, Progress& progress) {
   download.name = download.file.path = path.filename().string();
   std::vector<Download> downloads{download};
-  mirror::SnapshotOptions staging;
+  mirror::TreeOptions staging;
   staging.staging_name += "-" + sha256_of(as_bytes(download.name)).hex().substr(0, 16);
   auto done = download_all(downloads, path.parent_path(), staging, settings, progress);
   download = downloads.front();

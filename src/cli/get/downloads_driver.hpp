@@ -1,9 +1,9 @@
-// Stages files in a SnapshotDirectory, several at once, each from the cheapest place that has it.
+// Stages files in a TreeWriter, several at once, each from the cheapest place that has it.
 #pragma once
 
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
+#include "mirror/trees/tree_writer_driver.hpp"
 
 #include <cstdint>
 #include <filesystem>
@@ -23,9 +23,9 @@ enum class FileSource : std::uint8_t {
 [[nodiscard]] std::string_view to_text(FileSource source);
 
 struct Download {
-  mirror::ModelFile file;  ///< with its path in the directory
-  std::string name;        ///< for messages
-  std::string target;      ///< at the mirror
+  mirror::TreeFile file;  ///< with its path in the directory
+  std::string name;       ///< for messages
+  std::string target;     ///< at the mirror
   FileSource source = FileSource::mirror;
   /// Set for content without a hash, which is known by its version.
   std::optional<std::string> etag{};
@@ -43,11 +43,15 @@ struct DownloadSettings {
   std::uint64_t open_bytes_max = UINT64_MAX;
 };
 
+/// Tells the user if it has to wait for another writer.
+[[nodiscard]] mirror::ModelResult<mirror::TreeWriter> open_tree(const std::string& directory,
+                                                                mirror::TreeOptions options,
+                                                                Progress& progress);
 /// Stages and publishes all files, and sets the source of each. The first failure stops the others;
 /// what they have is kept for the next run.
 [[nodiscard]] mirror::ModelResult<void> download_all(std::vector<Download>& downloads,
                                                      const std::string& directory,
-                                                     mirror::SnapshotOptions options,
+                                                     mirror::TreeOptions options,
                                                      const DownloadSettings& settings,
                                                      Progress& progress);
 

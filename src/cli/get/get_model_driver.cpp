@@ -5,9 +5,9 @@
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "mirror/huggingface/file_hasher_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -18,8 +18,8 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelFile;
 using mirror::ModelResult;
+using mirror::TreeFile;
 
 class ModelGetter {
  public:
@@ -43,7 +43,7 @@ class ModelGetter {
   void print(bool as_json) const {
     std::uint64_t size = 0;
     auto files = nlohmann::ordered_json::array();
-    for (const ModelFile& file : files_) {
+    for (const TreeFile& file : files_) {
       size += file.size;
       files.push_back({{"path", file.path},
                        {"size", file.size},
@@ -105,7 +105,7 @@ class ModelGetter {
 
   /// For a caller without access to a gated repository, this ends with the Hub's refusal.
   ModelResult<void> find_hidden_hashes() {
-    for (ModelFile& file : files_) {
+    for (TreeFile& file : files_) {
       if (!file.hash.empty()) continue;
       const auto head = client_.head(target_of(file));
       if (!head) return head.error();
@@ -119,23 +119,23 @@ class ModelGetter {
     return {};
   }
 
-  [[nodiscard]] std::string target_of(const ModelFile& file) const {
+  [[nodiscard]] std::string target_of(const TreeFile& file) const {
     return model_.file_route(commit_, file.path).target();
   }
 
   /// The cache stores files with equal content once.
-  [[nodiscard]] const std::string& stored_path(const ModelFile& file) const {
+  [[nodiscard]] const std::string& stored_path(const TreeFile& file) const {
     return get_.output.empty() ? file.hash : file.path;
   }
 
   ModelResult<void> download_into(const std::string& directory) {
     std::vector<Download> downloads;
-    for (const ModelFile& file : files_) {
+    for (const TreeFile& file : files_) {
       if (sources_.emplace(stored_path(file), FileSource::mirror).second)
         downloads.push_back(
             {{stored_path(file), file.size, file.hash}, file.path, target_of(file)});
     }
-    mirror::SnapshotOptions options;
+    mirror::TreeOptions options;
     // huggingface_hub 2 links blobs to a store that its repositories share.
     options.keeps_right_links = get_.output.empty();
     auto done = download_all(downloads, directory, options, settings_, progress_);
@@ -162,7 +162,7 @@ class ModelGetter {
   Progress& progress_;
   MirrorClient client_;
   std::string commit_;
-  std::vector<ModelFile> files_;
+  std::vector<TreeFile> files_;
   std::map<std::string, FileSource> sources_;  ///< by stored_path
   std::string path_;                           ///< of the result
 };

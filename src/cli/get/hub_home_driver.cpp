@@ -6,8 +6,8 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "mirror/trees/tree_writer_driver.hpp"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -91,24 +91,26 @@ ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference&
 }
 
 ModelResult<void> HubCacheFolder::link(const std::string& revision, const std::string& commit,
-                                       std::span<const mirror::ModelFile> files) const {
-  auto directory = mirror::SnapshotDirectory::open_below(path_ + "/snapshots", commit);
+                                       std::span<const mirror::TreeFile> files) const {
+  auto directory = mirror::TreeWriter::open_below(path_ + "/snapshots", commit);
   if (!directory) return directory.error();
-  for (const mirror::ModelFile& file : files) {
-    std::string destination = "../../blobs/" + file.hash;
-    for (auto depth = std::ranges::count(file.path, '/'); depth > 0; --depth)
-      destination.insert(0, "../");
-    if (auto linked = directory->link(file, destination); !linked) return linked;
+  std::vector<mirror::TreeFile> links(files.begin(), files.end());
+  for (mirror::TreeFile& link : links) {
+    link.kind = mirror::TreeFile::Kind::link;
+    link.target = "../../blobs/" + link.hash;
+    for (auto depth = std::ranges::count(link.path, '/'); depth > 0; --depth)
+      link.target.insert(0, "../");
   }
-  if (auto published = directory->publish(files); !published || revision == commit)
+  if (const auto linked = directory->add_entries(links); !linked) return linked.error();
+  if (auto published = directory->publish(links); !published || revision == commit)
     return published;
   return write_ref(revision, commit);
 }
 
 ModelResult<void> HubCacheFolder::write_ref(const std::string& revision,
                                             const std::string& commit) const {
-  const mirror::ModelFile ref{"refs/" + revision, commit.size(), sha256_of(as_bytes(commit)).hex()};
-  auto directory = mirror::SnapshotDirectory::open(path_);
+  const mirror::TreeFile ref{"refs/" + revision, commit.size(), sha256_of(as_bytes(commit)).hex()};
+  auto directory = mirror::TreeWriter::open(path_);
   if (!directory) return directory.error();
   auto file = directory->begin(ref);
   if (!file) return file.error();

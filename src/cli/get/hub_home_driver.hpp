@@ -29,7 +29,7 @@ class HubCacheFolder {
   /// @pre the blobs are in place
   [[nodiscard]] mirror::ModelResult<void> link(const std::string& revision,
                                                const std::string& commit,
-                                               std::span<const mirror::ModelFile> files) const;
+                                               std::span<const mirror::TreeFile> files) const;
 
  private:
   HubCacheFolder() = default;

@@ -178,8 +178,10 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   }
   if (head->status == 200) {
     progress_.drop(file.size());
-    return file.restart();
+    if (auto restarted = file.restart(); !restarted) return restarted;
   }
+  if (file.on_response) file.on_response(*head);
+  if (head->status == 200) return {};
   const auto range = mirror::parse_content_range(head->header("content-range"));
   if (!range || !range->range || range->range->first != file.size())
     return mirror::ModelError{

@@ -5,7 +5,7 @@
 #include "base/backoff.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
+#include "mirror/trees/tree_writer_driver.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -27,11 +27,13 @@ struct ObjectVersion {
   bool operator==(const ObjectVersion&) const = default;
 };
 
-/// Where a download goes; the members are those of SnapshotFile.
+/// Where a download goes; the members are those of StagedFile.
 struct DownloadSink {
   std::function<std::uint64_t()> size;
   std::function<mirror::ModelResult<void>(ByteView)> append;
   std::function<mirror::ModelResult<void>()> restart;
+  /// Optional. Is shown each response after any restart, and before its bytes.
+  std::function<void(const MirrorHead&)> on_response{};
 };
 
 class MirrorClient {

@@ -1,5 +1,5 @@
-// `waggle get waggle://NAME`: borrows a volume that waggled has just verified, and copies its tree
-// with the caller's rights.
+// `waggle get waggle://NAME`: waggled's job sends the verified blobs, and this process writes the
+// files with the caller's rights.
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/http_client_driver.hpp"
@@ -7,82 +7,135 @@
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "mirror/huggingface/snapshot_directory_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "mirror/publications/publication_name.hpp"
-#include "mirror/publications/tree_copy_driver.hpp"
+#include "mirror/trees/tree_writer_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
 #include <sys/stat.h>
 
 #include <filesystem>
+#include <thread>
+#include "base/backoff.hpp"
+#include "base/files/json_text.hpp"
+#include "cli/get/downloads_driver.hpp"
+#include "cli/publish/tree_receiver_driver.hpp"
+#include "http/url.hpp"
 
 namespace waggle::cli {
 namespace {
 
 using mirror::ModelResult;
-using mirror::TreeEntry;
+using GetResult = std::optional<nlohmann::ordered_json>;
 
-ModelResult<void> copy_tree(const LocalTree& source, const std::string& directory,
-                            const mirror::TreeCopy::Options& how) {
-  std::error_code error;
-  std::filesystem::create_directories(std::filesystem::path(directory).parent_path(), error);
-  if (::mkdir(directory.c_str(), how.mode) != 0 && errno != EEXIST)
-    return mirror::file_error("create", directory);
-  const auto copy = mirror::TreeCopy::open(directory, "", how);
-  if (!copy) return copy.error();
-  if (const auto checked = copy->check(source.outline().entries); !checked) return checked.error();
-  for (const TreeEntry& entry : source.outline().entries) {
-    const auto file = entry.is_file() ? source.open(entry) : ModelResult<Descriptor>();
-    if (!file) return file.error();
-    if (auto added = copy->add(entry, file->get()); !added) return added;
-  }
-  return {};
+/// 25 s in all, as for the other sources.
+constexpr BackoffPolicy restart_waits{std::chrono::milliseconds(250),
+                                      std::chrono::milliseconds(250), 100};
+
+GetResult get_failed(const std::string& problem) {
+  if (!is_interrupted()) print_error(problem);
+  return std::nullopt;
 }
 
-/// @return the volume as waggled describes it
-ModelResult<nlohmann::ordered_json> copy_volume(const Options& options, const std::string& id,
-                                                const std::string& directory) {
-  using Clock = std::chrono::steady_clock;
-  Clock::time_point borrowed;
-  const auto borrow = [&] {
-    borrowed = Clock::now();
-    return api_object(call_api(options.api, "POST", volume_target(id) + "&kind=copy"));
-  };
-  mirror::ModelError ended{
-      "waggled was restarted, or the publication was removed; run the command again"};
-  const auto volume = borrow();
-  if (!volume) return ended;
-  // That field is as old as the check.
-  if (!volume->contains("site"))
-    print_error(
-        "warning: this waggled is older than 0.5.0, and does not verify the cached files; upgrade "
-        "and restart it");
-  const std::string path = volume->value("path", "");
+ModelResult<void> copy_tree(const std::string& path, mirror::TreeWriter& writer) {
   const auto tree = LocalTree::scan(path, {LinkRules::Mode::keep});
-  if (!tree)
-    return mirror::ModelError{tree.error().message +
-                              "; this user must be able to enter waggled's node.data_dir"};
-  Progress progress(options, "copying");
-  progress.set_totals(tree->outline().bytes(), 0);
+  if (!tree) return tree.error();
   struct stat status {};
   const bool is_public = ::stat(path.c_str(), &status) == 0 && (status.st_mode & S_IROTH) != 0;
-  const auto goes_on = [&](std::uint64_t bytes) {
-    progress.add_fetched(bytes);
-    return !is_interrupted() &&
-           (Clock::now() - borrowed < std::chrono::minutes(1) || borrow().has_value());
+  writer.set_rights({is_public ? 0777U : 0700U});
+  std::vector<mirror::TreeFile> files;
+  for (const mirror::TreeEntry& entry : tree->outline().entries) {
+    mirror::TreeFile& file = files.emplace_back(entry.to_file());
+    file.hash = mirror::version_as_hash(path, entry.path);
+    if (!entry.is_file()) {
+      if (const auto added = writer.add_entries({&file, 1}); !added) return added.error();
+      continue;
+    }
+    const auto source = tree->open(entry);
+    if (!source) return source.error();
+    if (const auto copied = writer.copy(file, source->get()); !copied) return copied.error();
+  }
+  return writer.publish(files);
+}
+
+/// A waggled of 0.4.0 lends a volume instead. @param renew  is set to what must be called during
+/// the copy
+GetResult get_through_volume(const Options& options, NodeCommandOptions command,
+                             mirror::TreeWriter& writer, std::function<void()>& renew) {
+  // The number keeps this volume apart from those of other commands.
+  command.mount += fmt::format("/{}{:08x}", mirror::copied_volume_prefix, randombytes_random());
+  const auto job = run_job(options, Verb::mount, command);
+  if (!job) return std::nullopt;
+  if (job->value("state", "") != "done")
+    return get_failed(shown_subject(command.what) + ": " + job->value("problem", ""));
+  print_error(
+      "warning: this waggled is older than 0.5.0, and does not verify the cached files; upgrade "
+      "and restart it");
+  const std::string target = volume_target(job->value("volume", ""));
+  GetResult volume = post({options.api, true}, target + "&kind=copy");
+  if (!volume) return volume;
+  renew = [&options, target, last = std::chrono::steady_clock::now()]() mutable {
+    if (std::chrono::steady_clock::now() - last < std::chrono::minutes(1)) return;
+    last = std::chrono::steady_clock::now();
+    static_cast<void>(call_api(options.api, "POST", target + "&kind=copy"));
   };
-  const auto copied =
-      copy_tree(*tree, directory, {.mode = is_public ? 0777U : 0700U, .goes_on = goes_on});
-  const auto afterwards = borrow();
-  if (!afterwards) return ended;
-  if (afterwards->value("damaged_files", 0) > 0)
-    return mirror::ModelError{"a cached file was damaged during the copy, so " +
-                              mirror::quote_name(directory) +
-                              " may have wrong bytes; run the command again"};
-  if (!copied) return copied.error();
-  return {boost::system::in_place_value, *volume};
+  const auto copied = copy_tree(volume->value("path", ""), writer);
+  static_cast<void>(call_api(options.api, "DELETE", target));
+  return copied ? volume : get_failed(copied.error().message);
+}
+
+/// nullopt after the user was told why not.
+GetResult receive_publication(const Options& options, const GetOptions& get,
+                              const std::string& directory) {
+  const std::string name = shown_subject(get.what);
+  Progress progress(options, "downloading " + name);
+  std::function<void()> renew = [] {};
+  mirror::TreeOptions how{.syncs_all = false};
+  how.hashing.is_cancelled = [&renew] {
+    renew();
+    return is_interrupted();
+  };
+  auto writer = open_tree(directory, how, progress);
+  if (!writer) return get_failed(writer.error().message);
+  std::string target = "/api/v1/publications?what=" + mirror::encode_component(name);
+  for (const std::string& glob : get.filter.include)
+    target += "&include=" + mirror::encode_component(glob);
+  for (const std::string& glob : get.filter.exclude)
+    target += "&exclude=" + mirror::encode_component(glob);
+  std::optional<TreeReceiver> receiver;
+  ModelResult<void> written;
+  const auto take = [&](std::string_view bytes) {
+    if (bytes.empty()) receiver.emplace(*writer, progress);
+    written = receiver->take(as_bytes(bytes));
+    return written.has_value();
+  };
+  auto reply = stream_api(options.api, target, "", take, is_interrupted);
+  // After a restart of waggled, the next job skips the files that are staged.
+  for (Backoff backoff(restart_waits); receiver && written && receiver->result().empty() &&
+                                       !backoff.is_exhausted() && !is_interrupted();) {
+    std::this_thread::sleep_for(backoff.next_delay());
+    reply = stream_api(options.api, target, "", take, is_interrupted);
+  }
+  progress.clear();
+  if (!written) return get_failed(written.error().message);
+  if (reply && reply->status >= 403 && reply->status <= 405)
+    return get_through_volume(options,
+                              {.what = name,
+                               .mount = directory,
+                               .include = get.filter.include,
+                               .exclude = get.filter.exclude},
+                              *writer, renew);
+  if (!receiver || receiver->result().empty()) {
+    if (!is_interrupted()) print_api_failure(options, reply);
+    return std::nullopt;
+  }
+  const nlohmann::ordered_json job = parse_ordered_json(receiver->result());
+  print_warning(job);
+  if (job.contains("problem"))
+    return get_failed(name + ": " + printable_text(job.value("problem", "")));
+  written = receiver->publish();
+  return written ? std::make_optional(job) : get_failed(written.error().message);
 }
 
 }  // namespace
@@ -91,31 +144,14 @@ int get_publication(const Options& options, const GetOptions& get) {
   const std::string name = shown_subject(get.what);
   const std::string last_part = std::filesystem::path(name.substr(0, name.find('@'))).filename();
   const std::string directory = mirror::mount_path_of(get.output.empty() ? last_part : get.output);
-  const auto failed = [](const std::string& problem) {
-    print_error(problem);
-    return exit_failed;
-  };
-  if (const auto outside = mirror::check_outside_volumes(directory); !outside)
-    return failed(outside.error().message);
-  release_deleted_links(options);
   catch_interruption();
-  // The number keeps this volume apart from those of other commands.
-  const std::string place =
-      fmt::format("{}/{}{:08x}", directory, mirror::copied_volume_prefix, randombytes_random());
-  const auto job = run_job(options, "mount",
-                           {.what = get.what,
-                            .mount = place,
-                            .include = get.filter.include,
-                            .exclude = get.filter.exclude});
-  if (!job) return exit_failed;
-  if (job->value("state", "") != "done") return failed(name + ": " + job->value("problem", ""));
-  const auto volume = copy_volume(options, job->value("volume", ""), directory);
-  static_cast<void>(call_api(options.api, "DELETE", volume_target(job->value("volume", ""))));
+  const GetResult job = receive_publication(options, get, directory);
   if (is_interrupted()) end_by_interruption();
-  if (!volume) return failed(volume.error().message);
+  if (!job) return exit_failed;
   nlohmann::ordered_json result = {{"path", directory}};
-  for (const char* field : {"name", "version", "bytes", "files"}) result[field] = volume->at(field);
-  if (job->contains("warning")) result["warning"] = job->at("warning");
+  for (const char* field : {"name", "version", "bytes", "files", "warning"}) {
+    if (job->contains(field)) result[field] = job->at(field);
+  }
   return show_reply(options, result, [&directory](const auto&) { fmt::print("{}\n", directory); });
 }
 

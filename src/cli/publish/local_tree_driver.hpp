@@ -25,6 +25,12 @@ class LocalTree {
   [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
   /// The next bytes of all files in order; empty at the end. Valid until the next call.
   [[nodiscard]] mirror::ModelResult<ByteView> read();
+  /// Makes read() begin with the first file.
+  void rewind() {
+    next_ = 0;
+    offset_ = 0;
+    file_.reset();
+  }
   /// Scans again, and names the first difference.
   [[nodiscard]] mirror::ModelResult<void> check_unchanged() const;
 

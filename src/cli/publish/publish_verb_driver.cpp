@@ -13,6 +13,9 @@
 
 #include <fmt/format.h>
 #include <sodium.h>
+#include "base/crypto/sha256.hpp"
+#include "base/io/parallel_driver.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 
 namespace waggle::cli {
 namespace {
@@ -20,12 +23,31 @@ namespace {
 constexpr const char* no_receiver_problem =
     "no live node matches the selector; see `waggle members`";
 
-/// @return the publication; nullopt after the user was told why there is none
+/// A file that cannot be read gets no digest; the upload then reports it.
+mirror::TreeManifest outline_with_digests(const LocalTree& tree) {
+  mirror::TreeManifest outline = tree.outline();
+  all_in_parallel(outline.entries.size(), [&](std::size_t index) {
+    mirror::TreeEntry& entry = outline.entries[index];
+    if (entry.size == 0) return true;
+    const auto file = tree.open(entry);
+    Sha256 hash;
+    const auto take = [&hash](ByteView piece) {
+      hash.update(piece);
+      return true;
+    };
+    if (file && mirror::read_pieces(file->get(), {}, take)) entry.digest = hash.finish();
+    return true;
+  });
+  return outline;
+}
+
+/// @return the publication; null if waggled needs the files' digests first; nullopt after the user
+/// was told why there is none
 std::optional<nlohmann::ordered_json> upload_tree(const Options& options, const std::string& target,
-                                                  LocalTree& tree) {
+                                                  LocalTree& tree, const std::string& outline) {
   Progress progress(options, "publishing");
   progress.set_totals(tree.outline().bytes(), 0);
-  const std::string outline = tree.outline().encode();
+  tree.rewind();
   Bytes length;
   append_le<std::uint64_t>(length, outline.size());
   MirrorBody body{{length, as_bytes(outline)}};
@@ -40,6 +62,7 @@ std::optional<nlohmann::ordered_json> upload_tree(const Options& options, const 
     return as_bytes(std::string_view(checked ? "\n" : ""));
   };
   const auto reply = upload_to_api(options.api, target, std::move(body));
+  if (reply && reply->status == 428) return std::make_optional<nlohmann::ordered_json>();
   auto publication = api_object(reply);
   if (!problem.empty()) print_error(problem);
   if (problem.empty() && !publication) print_api_failure(options, reply);
@@ -131,18 +154,24 @@ int run_publish(const Options& options, const PublishOptions& publish) {
   if (!tree) return failed();
   release_deleted_links(options);
   const nlohmann::ordered_json report = report_tree(*tree, publish.path);
-  std::string target =
+  const std::string target =
       fmt::format("/api/v1/publications?what={}&public={}&keep={}",
                   mirror::encode_component(name->name), publish.is_public, publish.keep);
   std::optional<nlohmann::ordered_json> started;
-  if (publish.command.all || !publish.command.nodes.empty()) {
-    const std::string draft =
-        fmt::format("&draft={:08x}{:08x}", randombytes_random(), randombytes_random());
-    started = post(options, command_target("warm", name->name, publish.command) + draft);
-    if (!started || !selects_a_node(options, *started)) return failed();
-    target += draft;
-  }
-  auto publication = upload_tree(options, target, *tree);
+  const auto upload =
+      [&](std::string query,
+          const mirror::TreeManifest& outline) -> std::optional<nlohmann::ordered_json> {
+    if (publish.command.all || !publish.command.nodes.empty()) {
+      const std::string draft =
+          fmt::format("&draft={:08x}{:08x}", randombytes_random(), randombytes_random());
+      started = post(options, command_target(Verb::warm, name->name, publish.command) + draft);
+      if (!started || !selects_a_node(options, *started)) return std::nullopt;
+      query += draft;
+    }
+    return upload_tree(options, target + query, *tree, outline.encode());
+  };
+  auto publication = upload("&can_hash=true", tree->outline());
+  if (publication && publication->is_null()) publication = upload("", outline_with_digests(*tree));
   if (!publication) return failed();
   publication->update(report);
   if (!options.json) {

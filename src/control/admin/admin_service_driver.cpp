@@ -269,11 +269,11 @@ std::string AdminService::start_verify(std::string_view digest) {
 ops::VerifyInfo AdminService::verify() { return jobs_.verify_info(); }
 
 std::string AdminService::start_warm(std::string_view image, bool pin) {
-  return content_jobs_.start({"warm", std::string(image), pin}, {}).refusal;
+  return content_jobs_.start({Verb::warm, std::string(image), pin}, {}).refusal;
 }
 
 std::string AdminService::unpin(std::string_view image) {
-  return content_jobs_.start({"unpin", std::string(image)}, {}).refusal;
+  return content_jobs_.start({Verb::unpin, std::string(image)}, {}).refusal;
 }
 
 std::vector<ops::WarmInfo> AdminService::warm() { return content_jobs_.warm_infos(); }

@@ -17,10 +17,10 @@ CommandReceiver::ProgressOf ended_as(ops::CommandState state, const std::string&
 }
 
 /// The entry of cluster.accept that allows the verb.
-std::string accept_entry_of(const std::string& verb) {
-  if (verb == "resume") return "pause";
-  if (verb == "umount") return "rm";
-  return verb == "bench" ? "warm" : verb;
+std::string accept_entry_of(Verb verb) {
+  if (verb == Verb::resume) return "pause";
+  if (verb == Verb::umount) return "rm";
+  return verb == Verb::bench ? "warm" : verb_name(verb);
 }
 
 }  // namespace
@@ -56,10 +56,10 @@ bool CommandReceiver::is_fresh(TimePoint now, const CommandChallenge& challenge)
          now_ms - challenge.issued_ms <= valid_ms;
 }
 
-bool CommandReceiver::accepts(const std::string& verb) const {
+bool CommandReceiver::accepts(Verb verb) const {
   // `rm` removes pins too, so it includes `unpin`.
   return std::ranges::any_of(settings_.accept, [&](const std::string& accepted) {
-    return accepted == accept_entry_of(verb) || (accepted == "rm" && verb == "unpin");
+    return accepted == accept_entry_of(verb) || (accepted == "rm" && verb == Verb::unpin);
   });
 }
 

@@ -152,7 +152,7 @@ asio::awaitable<void> NetBench::run(std::string label_terms) {
   writer_ = deps_.content.writers().create({});
   const bool is_written = co_await write_blob();
   const Digest digest = writer_->written().digest;
-  ops::NodeCommand command{"bench", digest.to_string()};
+  ops::NodeCommand command{Verb::bench, digest.to_string()};
   command.size = run_->size;
   command.nodes = std::move(label_terms);
   auto& targets = run_->targets;

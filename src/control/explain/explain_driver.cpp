@@ -210,7 +210,7 @@ asio::awaitable<std::optional<mirror::ModelListing>> list_explained_model(
 
 /// The cache knows a file that is stored in git by its sha256, which the Hub does not tell.
 bool add_model_file(Inquiry& inquiry, const mirror::ModelReference& model,
-                    const mirror::ModelFile& file) {
+                    const mirror::TreeFile& file) {
   ExplainedPart part{file.path, file.digest(), file.size};
   if (!part.digest && !file.hash.empty()) {
     const mirror::HubClient& hub = inquiry.content().hub().client();
@@ -249,7 +249,7 @@ asio::awaitable<void> explain_model(Inquiry* inquiry, mirror::ModelReference mod
     inquiry->check_recent_failures(url->origin.authority(), "");
     inquiry->check_recent_failures(url->origin.host_header(), "");
   }
-  std::vector<mirror::ModelFile> files;
+  std::vector<mirror::TreeFile> files;
   if (!listing) {
     const auto file = hub.client().last_known(model.file_route(model.revision, model.path), caller);
     if (file && file->status == 200) {
@@ -264,7 +264,7 @@ asio::awaitable<void> explain_model(Inquiry* inquiry, mirror::ModelReference mod
     found.lookup_obstacle = UpstreamObstacle{"not_found", listed.error().message};
   }
   found.has_all_parts = !files.empty();
-  for (mirror::ModelFile& file : files) {
+  for (mirror::TreeFile& file : files) {
     if (file.hash.empty()) {  // a gated repository hides it in the list
       const auto head = hub.client().last_known(model.file_route(found.version, file.path), caller);
       if (head) file.hash = head->entity_tag();
@@ -490,7 +490,7 @@ CommandSubject explained_subject(const std::string& typed) {
   if (mirror::ObjectReference::has_scheme(what)) {
     if (const auto model = mirror::ModelReference::parse(what)) return *model;
   }
-  return subject_of({"explain", what});
+  return subject_of(what);
 }
 
 }  // namespace

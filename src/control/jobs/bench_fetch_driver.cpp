@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include "content/blob_reader_driver.hpp"
 
 namespace waggle::node {
 namespace {
@@ -56,7 +57,6 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
     reader_ = deps_.store.open(blob_, std::nullopt);
     spawn(deps_.executor, run(shared_from_this()));
   }
-  void cancel() override { reader_.reset(); }
 
  private:
   static asio::awaitable<void> run(std::shared_ptr<BenchFetch> job) {
@@ -74,7 +74,6 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
   }
 
   asio::awaitable<bool> read_all() {
-    if (!reader_) co_return false;
     const std::uint64_t size = blob_.size.value_or(0);
     progress_->add_size(size);
     progress_->begin_fetching();
@@ -92,7 +91,7 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
   JobDeps deps_;
   content::BlobRef blob_;
   std::shared_ptr<JobProgress> progress_;
-  std::unique_ptr<content::BlobReader> reader_;  ///< null after cancel()
+  std::unique_ptr<content::BlobReader> reader_;
 };
 
 }  // namespace

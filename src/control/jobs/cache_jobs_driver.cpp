@@ -91,8 +91,8 @@ void CacheJobs::start(Duration scrub_period) {
 
 asio::awaitable<void> CacheJobs::share_names_when_ready() {
   snapshots_.share_names();
-  while (!core_.is_ready() && !core_.is_draining())
-    co_await sleep_for(std::chrono::milliseconds(10));
+  const auto has_started = [this] { return core_.is_ready() || core_.is_draining(); };
+  co_await core_.waits().until(has_started);
   snapshots_.share_names();
 }
 
@@ -110,9 +110,8 @@ void CacheJobs::upkeep() {
 }
 
 boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
-  const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
-  while (!core_.inventory().knows_replicas() && core_.now() < deadline)
-    co_await sleep_for(std::chrono::milliseconds(20));
+  const auto knows_replicas = [this] { return core_.inventory().knows_replicas(); };
+  co_await core_.waits().until(knows_replicas, std::chrono::seconds(8));  // `waggle` waits for 10 s
   co_await mounts_.sweep();
 }
 

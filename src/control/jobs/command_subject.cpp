@@ -13,9 +13,6 @@ namespace {
 
 std::string objects_problem(const ops::NodeCommand& command,
                             const mirror::ObjectReference& objects) {
-  // A pin's name is one line of a file.
-  if (std::ranges::any_of(command.what, [](unsigned char letter) { return letter < ' '; }))
-    return "the prefix has a control character; give the part before it";
   if (objects.is_url() && (!command.include.empty() || !command.exclude.empty()))
     return "--include and --exclude do not apply to a URL";
   if (objects.is_url() && (!command.to.empty() || !command.mount.empty()) &&
@@ -51,12 +48,12 @@ std::string with_problem(const ops::NodeCommand& command, const CommandSubject& 
 }
 
 std::string mount_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
-  if (command.verb == "mount" && (command.mount.empty() || !command.nodes.empty()))
+  if (command.verb == Verb::mount && (command.mount.empty() || !command.nodes.empty()))
     return "mount needs a directory and no selector; for other nodes, use warm --mount";
   if (!command.site.empty() &&
-      (command.verb != "mount" || command.site.size() > Volume::site_bytes_max))
+      (command.verb != Verb::mount || command.site.size() > Volume::site_bytes_max))
     return "the parameter 'site' applies to mount only, and has at most 64 bytes";
-  if (command.as_caller && command.verb != "mount")
+  if (command.as_caller && command.verb != Verb::mount)
     return "the parameter 'as_caller' applies to mount only";
   if (command.mount.empty() && (command.replace || command.offline || !command.with.empty()))
     return "--replace, --offline and --with need --mount";
@@ -85,10 +82,10 @@ std::string pause_problem(const ops::NodeCommand& command) {
   ops::NodeCommand plain{command.verb, ""};
   plain.nodes = command.nodes;
   plain.caller = command.caller;
-  if (command.verb == "pause") plain.duration = command.duration;
+  if (command.verb == Verb::pause) plain.duration = command.duration;
   if (plain != command) {
-    return command.verb == "pause" ? "pause takes no parameters but 'for' and 'nodes'"
-                                   : "resume takes no duration, and no parameter but 'nodes'";
+    return command.verb == Verb::pause ? "pause takes no parameters but 'for' and 'nodes'"
+                                       : "resume takes no duration, and no parameter but 'nodes'";
   }
   if (command.duration.empty()) return {};
   const auto duration = parse_duration(command.duration);
@@ -100,10 +97,19 @@ std::string pause_problem(const ops::NodeCommand& command) {
 
 }  // namespace
 
+CommandSubject subject_of(const std::string& name) {
+  CommandSubject subject = mirror::read_content_name(name);
+  // A pin's name is one line of a file.
+  if (std::holds_alternative<mirror::ObjectReference>(subject) &&
+      std::ranges::any_of(name, [](unsigned char letter) { return letter < ' '; }))
+    return std::string("the prefix has a control character; give the part before it");
+  return subject;
+}
+
 CommandSubject subject_of(const ops::NodeCommand& command) {
-  CommandSubject subject = mirror::read_content_name(command.what);
+  CommandSubject subject = subject_of(command.what);
   if (std::holds_alternative<Digest>(subject) &&
-      (command.verb == "warm" || command.verb == "mount"))
+      (command.verb == Verb::warm || command.verb == Verb::mount))
     return std::string("not an image name: write REGISTRY/REPOSITORY@ before the digest");
   const auto* objects = std::get_if<mirror::ObjectReference>(&subject);
   std::string problem = objects != nullptr ? objects_problem(command, *objects) : "";
@@ -112,13 +118,13 @@ CommandSubject subject_of(const ops::NodeCommand& command) {
 }
 
 std::string command_problem(const ops::NodeCommand& command) {
-  if (command.verb == "pause" || command.verb == "resume") return pause_problem(command);
-  if (command.verb == "umount") return umount_problem(command);
-  const bool fetches = command.verb == "warm" || command.verb == "mount";
-  if (!fetches && command.verb != "unpin" && command.verb != "rm")
-    return "this version of waggled does not know the command '" + command.verb + "'";
+  if (command.verb == Verb::pause || command.verb == Verb::resume) return pause_problem(command);
+  if (command.verb == Verb::umount) return umount_problem(command);
+  const bool fetches = command.verb == Verb::warm || command.verb == Verb::mount;
+  if (!fetches && command.verb != Verb::unpin && command.verb != Verb::rm)
+    return "this version of waggled does not know the command '" + verb_name(command.verb) + "'";
   if (!command.duration.empty() || command.size > 0)
-    return "the parameters 'for' and 'size' do not apply to " + command.verb;
+    return "the parameters 'for' and 'size' do not apply to " + verb_name(command.verb);
   const CommandSubject subject = subject_of(command);
   if (const auto* problem = std::get_if<std::string>(&subject)) return *problem;
   const bool selects = !command.include.empty() || !command.exclude.empty();
@@ -128,7 +134,7 @@ std::string command_problem(const ops::NodeCommand& command) {
       (!command.to.empty() || (selects && command.mount.empty())))
     return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!command.to.empty() && !command.to.starts_with('/')) return "--to needs an absolute path";
-  if (!command.from.empty() && (command.verb != "warm" || !command.from.starts_with('/') ||
+  if (!command.from.empty() && (command.verb != Verb::warm || !command.from.starts_with('/') ||
                                 !std::holds_alternative<mirror::ModelReference>(subject)))
     return "--from needs an absolute path, and a model to warm, written hf:REPO[@REV]";
   return publication_problem(command, subject);

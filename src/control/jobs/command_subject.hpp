@@ -12,6 +12,8 @@ namespace waggle::node {
 
 using CommandSubject = mirror::ContentName;
 
+[[nodiscard]] CommandSubject subject_of(const std::string& name);
+/// Also fails if the name does not suit the command.
 [[nodiscard]] CommandSubject subject_of(const ops::NodeCommand& command);
 
 /// What is wrong with an operator's command on any node; empty if nothing is.

@@ -9,10 +9,8 @@
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/command_subject.hpp"
 #include "control/jobs/models/model_job_driver.hpp"
-#include "control/jobs/objects/object_job_driver.hpp"
 #include "control/jobs/pause_control_driver.hpp"
 #include "control/jobs/removal_driver.hpp"
-#include "control/jobs/warm_driver.hpp"
 #include "control/publications/draft.hpp"
 #include "control/publications/local_versions.hpp"
 #include "control/publications/publication_job_driver.hpp"
@@ -31,17 +29,14 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include "control/jobs/images/image_jobs_driver.hpp"
+#include "control/jobs/objects/object_source_driver.hpp"
 
 namespace waggle::node {
 namespace {
 
 constexpr const char* too_many_jobs =
     "too many images, models and objects are being fetched; try again when some are done";
-
-BlobStorage storage_of(const Inventory& inventory, const Digest& digest) {
-  if (inventory.size_here(digest)) return BlobStorage::complete;
-  return inventory.is_committing(digest) ? BlobStorage::committing : BlobStorage::absent;
-}
 
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.
 void remove_for_job(const Inventory& inventory, CacheJobs& cache, const Digest& digest,
@@ -70,8 +65,8 @@ std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t siz
   if (!inventory.disk().is_writable())
     return start + "this node's disk is " + std::string(to_text(inventory.disk().state));
   const std::uint64_t needed =
-      size + catalog.overhead_of(size) + catalog.reserved() + inventory.uncommitted_bytes();
-  if (needed > inventory.quota_room_bytes()) return start + full_cache_problem(catalog, size);
+      inventory.space_of(size) + catalog.reserved() + inventory.uncommitted_bytes();
+  if (needed > inventory.quota_room_bytes()) return start + room_problem(inventory, needed);
   if (needed > inventory.disk_room_bytes())
     return start + "the disk would have less than cache.min_free left; free some space";
   if (!config.mirror.share_unproven)
@@ -99,7 +94,7 @@ boost::asio::awaitable<void> unmount_for_job(Mounts* mounts, WarmDirectory place
 }
 
 boost::asio::awaitable<void> cancel_for_nobody(ContentJobs* jobs, JobId id) {
-  static_cast<void>(co_await jobs->cancel(id, "canceled, because its caller is gone"));
+  static_cast<void>(co_await jobs->cancel(id, caller_gone_problem));
 }
 
 }  // namespace
@@ -114,56 +109,62 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             core,
             content.store(),
             content.lookups(),
+            content.local_blobs(),
+            content.writers(),
             cache.pins_driver(),
             cache.snapshots(),
             cache.mounts(),
             table_,
-            [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
+            content.payload().readers(),
+            config.node.data_dir,
             [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
             [&content](const content::Place& place, const Digest& digest) {
               return content.provenance().of(digest).has(place);
             }},
       pause_(std::make_unique<PauseControl>(content.state_writer(), core, content.activity(),
-                                            config.node.data_dir + "/pause")) {}
+                                            config.node.data_dir + "/pause")) {
+  core_.inventory().on_blob_changed([this](const Digest& digest) {
+    for (const auto& [id, worker] : workers_) {
+      if (const auto job = worker.lock()) job->blob_changed(digest);
+    }
+    cache_.mounts().blob_changed(digest);
+  });
+  cache_.mounts().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
+}
 
 ContentJobs::~ContentJobs() {
-  for (const auto& [id, worker] : workers_) {
-    if (const auto job = worker.lock()) job->cancel();
-  }
+  core_.inventory().on_blob_changed({});
+  cache_.mounts().on_refetch({});
 }
 
 void ContentJobs::restore_pause() { pause_->restore(); }
 
 JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization,
                             const std::optional<CommandOrigin>& origin) {
-  if (command.verb == "bench" && origin) return start_bench(command, origin->id);
+  if (command.verb == Verb::bench && origin) return start_bench(command, origin->id);
   std::string refusal = command_problem(command);
   if (refusal.empty()) refusal = owner_problem(command);
   if (!refusal.empty()) return {nullptr, refusal};
-  if (command.verb == "pause" || command.verb == "resume")
+  if (command.verb == Verb::pause || command.verb == Verb::resume)
     return switch_pause(command, origin ? origin->shown : "the local operator");
-  if (command.verb == "umount" && core_.inventory().disk().state != DiskState::hung)
+  if (command.verb == Verb::umount && core_.inventory().disk().state != DiskState::hung)
     return start_unmount(command);
   refusal = cache_.disk_refusal();
   if (!refusal.empty()) return {nullptr, refusal, true};
-  if (command.verb == "mount" && origin)
+  if (command.verb == Verb::mount && origin)
     return {nullptr, "only this node's own operator can mount"};
-  if (command.verb == "warm" && core_.is_paused()) return {nullptr, std::string(paused_refusal)};
+  if (command.verb == Verb::warm && core_.is_paused())
+    return {nullptr, std::string(paused_refusal)};
   const CommandSubject subject = subject_of(command);
   if (const auto* digest = std::get_if<Digest>(&subject)) return start_on_blob(command, *digest);
-  const std::string caller = sha256_of(as_bytes(authorization)).hex();
-  auto id = table_.join(steady_now(), command, caller);
-  if (!id) {
-    id = table_.add(steady_now(), command, caller);
-    if (!id) return {nullptr, too_many_jobs, true};
-    refusal = run(*id, {std::string(authorization), origin.has_value()}, true);
-  }
-  if (refusal.empty()) return {table_.all().at(*id).progress, "", false, *id};
-  table_.remove(*id);
-  return {nullptr, refusal};
+  const Caller caller{std::string(authorization), origin.has_value()};
+  if (command.verb == Verb::rm) return start_removal(command, caller);
+  if (command.verb == Verb::unpin) return start_unpinning(command);
+  return start_fetch(command, caller, {});
 }
 
-JobStart ContentJobs::publish(const ops::NodeCommand& command, Upload upload) {
+JobStart ContentJobs::publish(const ops::NodeCommand& command, Upload upload,
+                              std::function<void(SnapshotPtr)> done) {
   std::string refusal = user_problem(command, config_);
   if (!refusal.empty()) return {nullptr, refusal};
   const auto name = mirror::PublicationName::parse(command.what);
@@ -173,25 +174,39 @@ JobStart ContentJobs::publish(const ops::NodeCommand& command, Upload upload) {
   if (command.caller.uid == ops::LocalCaller::unknown) refusal = ops::LocalCaller::unknown_problem;
   if (!name || !name->version.empty())
     refusal = "publish needs a name without a version, written waggle://NAME";
-  auto options = warm_options(command, {}, refusal);
-  const auto id = options ? table_.add(steady_now(), command, "") : std::nullopt;
-  if (!options || !id) {
-    Draft(deps_.lookups, command.draft).end(std::nullopt);
-    return {nullptr, refusal.empty() ? too_many_jobs : refusal};
-  }
-  options->job = *id;
-  options->makes_version = true;
-  const auto progress = table_.all().at(*id).progress;
-  const auto job = make_publish(publication_deps(), {*name, command, std::move(*options)},
-                                std::move(upload), progress);
-  workers_[*id] = job;
-  job->start();
-  return {progress, "", false, *id};
+  const auto make = [name, command, upload = std::move(upload)](const JobContext& job) {
+    JobSources sources;
+    sources.push_back(make_upload_source(job, {*name, command}, upload));
+    return sources;
+  };
+  JobStart started = refusal.empty()
+                         ? start_fetch(command, {}, {{}, make, nullptr, std::move(done)})
+                         : JobStart{nullptr, refusal};
+  if (!started.progress) Draft(deps_.lookups, command.draft).end(std::nullopt);
+  return started;
 }
 
-PublicationDeps ContentJobs::publication_deps() const {
-  return {deps_, content_.local_blobs(), content_.writers(), content_.payload().readers(),
-          config_.node.data_dir};
+JobStart ContentJobs::get(const ops::NodeCommand& command, std::shared_ptr<JobTarget> target,
+                          std::function<void(SnapshotPtr)> done) {
+  const auto name = mirror::PublicationName::parse(command.what);
+  std::string refusal = name ? user_problem(command, config_) : name.error().message;
+  if (!refusal.empty()) return {nullptr, refusal};
+  refusal = cache_.disk_refusal();
+  if (!refusal.empty()) return {nullptr, refusal, true};
+  return start_fetch(command, {}, {{}, {}, std::move(target), std::move(done)});
+}
+
+JobStart ContentJobs::add_job(
+    const ops::NodeCommand& command, std::string caller,
+    const std::function<std::shared_ptr<CacheJob>(JobId, std::shared_ptr<JobProgress>)>& make) {
+  const auto id = table_.add(steady_now(), command, std::move(caller));
+  if (!id) return {nullptr, too_many_jobs, true};
+  const auto progress = table_.all().at(*id).progress;
+  if (const auto job = make(*id, progress)) {
+    workers_[*id] = job;
+    job->start();
+  }
+  return {progress, "", false, *id};
 }
 
 bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& name,
@@ -199,12 +214,13 @@ bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& na
   const auto publication = Publication::find(deps_.lookups, {name, version});
   if (publication && !version.empty()) return publication->is_readable_by(caller);
   // Loose blobs, and a version that no node has whole, may be private.
-  const auto newest = Publication::find(deps_.lookups, {name});
+  const auto newest = version.empty() ? publication : Publication::find(deps_.lookups, {name});
   return newest && Publication{.owner = newest->owner}.is_readable_by(caller);
 }
 
 std::string ContentJobs::owner_problem(const ops::NodeCommand& command) const {
-  if (!command.caller.is_user || (command.verb != "rm" && command.verb != "unpin")) return {};
+  if (!command.caller.is_user || (command.verb != Verb::rm && command.verb != Verb::unpin))
+    return {};
   const std::string name = std::get<mirror::PublicationName>(subject_of(command)).name;
   const auto newest = Publication::find(deps_.lookups, {name});
   if (newest && newest->owner != command.caller.uid) return newest->refusal();
@@ -224,11 +240,12 @@ boost::asio::awaitable<std::string> ContentJobs::cancel(JobId id, std::string ca
   const std::shared_ptr<const JobProgress> progress = found->second.progress;
   const bool needs_caller = found->second.needs_caller();
   table_.discard(id);
-  // A job that is building its volume cannot be stopped, but may yet run once more.
-  while (!progress->has_ended()) {
-    if (const auto job = workers_[id].lock(); job && job->stop(cause)) break;
+  const auto job = workers_[id].lock();
+  if (!progress->has_ended() && (!job || !job->stop(cause))) {
     if (!needs_caller) co_return "this job downloads nothing any more, and ends by itself";
-    co_await sleep_for(std::chrono::milliseconds(20));
+    // It is building its volume.
+    const auto has_ended = [&progress] { return progress->has_ended(); };
+    co_await core_.waits().until(has_ended);
   }
   if (needs_caller) co_await cache_.mounts().release_unconfirmed(progress->at(steady_now()).volume);
   co_return "";
@@ -249,7 +266,7 @@ void ContentJobs::upkeep() {
 
 JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
   const auto progress = std::make_shared<JobProgress>(steady_now(), command.what);
-  if (command.verb == "unpin") {
+  if (command.verb == Verb::unpin) {
     cache_.drop_pins(digest);
     progress->end(steady_now());
   } else {
@@ -271,7 +288,7 @@ JobStart ContentJobs::start_unmount(const ops::NodeCommand& command) {
 }
 
 JobStart ContentJobs::switch_pause(const ops::NodeCommand& command, const std::string& origin) {
-  if (command.verb == "resume") return {pause_->resume(origin)};
+  if (command.verb == Verb::resume) return {pause_->resume(origin)};
   return {pause_->pause(pause_duration(command), command.duration, origin)};
 }
 
@@ -280,19 +297,15 @@ JobStart ContentJobs::start_bench(const ops::NodeCommand& command, const NodeId&
   if (!digest || command.size == 0 || command.size > limits::blob_bytes_max)
     return {nullptr, "bench needs the digest and the size of a blob"};
   if (core_.is_paused()) return {nullptr, std::string(paused_refusal)};
-  const auto id = table_.add(steady_now(), command, "");
-  if (!id) return {nullptr, too_many_jobs};
-  const auto progress = table_.all().at(*id).progress;
-  const auto job = make_bench_fetch(deps_, *digest, command.size, sender, progress);
-  workers_[*id] = job;
-  job->start();
-  return {progress};
+  return add_job(command, "", [&](JobId, auto progress) {
+    return make_bench_fetch(deps_, *digest, command.size, sender, progress);
+  });
 }
 
 std::vector<ops::WarmInfo> ContentJobs::warm_infos() const {
   std::vector<ops::WarmInfo> infos;
   for (const auto& [id, entry] : table_.all()) {
-    if (entry.command.verb == "rm" || entry.command.verb == "bench") continue;
+    if (entry.command.verb == Verb::rm || entry.command.verb == Verb::bench) continue;
     const JobProgress& job = *entry.progress;
     infos.push_back({job.what(), job.at(steady_now()), job.not_cached()});
   }
@@ -312,6 +325,8 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
   if (!command.from.empty() && caller.is_remote)
     static_cast<void>(find_warm_directory(command.from, allowed, refusal));
   options.is_offline = command.offline;
+  options.is_get = command.verb == Verb::get;
+  options.makes_version = command.verb == Verb::publish;
   options.asks_afresh = !caller.is_remote && command.nodes.empty() && !command.as_caller;
   if (!command.mount.empty()) {
     MountRequest& mount = options.mount.emplace(
@@ -320,7 +335,8 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
     mount.user = options.user;
     mount.site = command.site;
     mount.is_for_pod = command.as_caller;
-    if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
+    if (command.verb == Verb::warm)
+      mount.place = find_warm_directory(command.mount, allowed, refusal);
     if (mount.place) mount.directory = mount.place->path();
     if (mount.place && mount.place->relative.empty())
       refusal = "--mount needs a directory below " + mount.place->root + ", not that one itself";
@@ -328,93 +344,129 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
   return refusal.empty() ? std::optional(std::move(options)) : std::nullopt;
 }
 
-void ContentJobs::start_again(JobId id, const Caller& caller) {
-  JobProgress& progress = *table_.all().at(id).progress;
-  progress.start_again();
-  if (run(id, caller, false).empty()) return;
-  progress.fail({}, "a cached file was damaged; run the command again");
-  progress.end(steady_now());
+JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller& caller,
+                                  FetchRequest request) {
+  const std::string credentials = sha256_of(as_bytes(caller.authorization)).hex();
+  if (const auto id = table_.join(steady_now(), command, credentials))
+    return {table_.all().at(*id).progress, "", false, *id};
+  std::string refusal = grant_problem(command, caller);
+  auto options = warm_options(command, caller, refusal);
+  if (!options) return {nullptr, refusal};
+  options->is_repair = request.options.is_repair;
+  if (options->is_repair) options->mount.emplace();
+  request.options = *std::move(options);
+  if (!request.sources)
+    request.sources = [this, command, caller](const JobContext& job) {
+      return make_sources(job, command, caller);
+    };
+  return add_job(command, credentials, [&](JobId id, const auto& /*progress*/) {
+    request.options.job = id;
+    if (request.options.to)
+      request.target = make_directory_target(*request.options.to, deps_.data_dir);
+    return make_fetch_job(deps_, std::move(request));
+  });
 }
 
-std::string ContentJobs::run(JobId id, const Caller& caller, bool is_first_run) {
-  const JobTable::Job& entry = table_.all().at(id);
-  std::string refusal;
-  auto options = warm_options(entry.command, caller, refusal);
-  if (!options) return refusal;
-  options->job = id;
-  if (is_first_run) options->start_again = [this, id, caller] { start_again(id, caller); };
-  const auto job = make_job(entry, *std::move(options), caller.authorization, refusal);
-  workers_[id] = job;
-  if (entry.command.verb == "rm") {
-    when_removable(deps_.executor, cache_, [job] { job->start(); });
-  } else if (job) {
-    job->start();
-  }
-  return refusal;
-}
-
-std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, WarmOptions options,
-                                                const std::string& authorization,
-                                                std::string& refusal) {
-  const ops::NodeCommand& command = entry.command;
+void ContentJobs::start_repair(const std::string& name, std::vector<std::string> paths) {
+  constexpr std::size_t paths_max = 256;
+  paths.resize(std::min(paths.size(), paths_max));
+  for (std::string& path : paths) std::ranges::replace(path, '[', '?');  // they become globs
+  ops::NodeCommand command{Verb::warm, name};
   const CommandSubject subject = subject_of(command);
-  const auto* image = std::get_if<mirror::ImageName>(&subject);
-  const auto* model = std::get_if<mirror::ModelReference>(&subject);
-  const ModelJobDeps model_deps{deps_, content_.hub().client(), content_.local_blobs(),
-                                content_.writers()};
-  const bool is_nodes = authorization.empty() && !options.caller;
-  mirror::HubCaller caller =
-      is_nodes ? content_.hub().node_caller() : mirror::HubCaller{authorization, true};
-  caller.is_offline = command.offline;
-  caller.keeps_public_access = command.offline && !options.caller;
-  if (command.verb == "rm") {
-    RemovalRequest request{subject, [this](const Digest& digest, JobProgress& progress) {
-                             const Inventory& inventory = core_.inventory();
-                             // A running job holds it for other content.
-                             if (inventory.holds().is_held(digest) && inventory.size_here(digest))
-                               return;
-                             remove_for_job(inventory, cache_, digest, progress);
-                           }};
-    if (model != nullptr) {
-      request.find_blobs = [model_deps, asked = ModelRequest{*model, caller, {}}](
-                               std::set<Digest>* blobs, std::string* commit) {
-        return find_model_blobs(model_deps, asked, blobs, commit);
-      };
-    }
-    return make_removal(deps_, cache_.named_content(), std::move(request), entry.progress);
-  }
-  if (image != nullptr) {
-    return make_image_job(deps_, content_.registries(), *image,
-                          command.verb == "unpin" ? std::nullopt : std::optional(options),
-                          entry.progress);
-  }
-  if (command.verb == "unpin") {
-    unpin_matching(deps_, pins_named(subject, deps_.snapshots.all()), entry.progress);
+  const auto* objects = std::get_if<mirror::ObjectReference>(&subject);
+  if (objects == nullptr || !objects->is_url()) command.include = std::move(paths);
+  const auto is_running = [&](const auto& job) {
+    return job.second.is_open() && job.second.command == command;
+  };
+  if (std::holds_alternative<std::string>(subject) || std::ranges::any_of(table_.all(), is_running))
+    return;
+  FetchRequest request;
+  request.options.is_repair = true;
+  static_cast<void>(start_fetch(command, {}, std::move(request)));
+}
+
+JobStart ContentJobs::start_removal(const ops::NodeCommand& command, const Caller& caller) {
+  RemovalRequest request{subject_of(command), [this](const Digest& digest, JobProgress& progress) {
+                           const Inventory& inventory = core_.inventory();
+                           // A running job holds it for other content.
+                           if (inventory.holds().is_held(digest) && inventory.size_here(digest))
+                             return;
+                           remove_for_job(inventory, cache_, digest, progress);
+                         }};
+  if (const auto* model = std::get_if<mirror::ModelReference>(&request.name))
+    request.find_blobs =
+        std::bind_front(find_model_blobs, ModelJobDeps{deps_, content_.hub().client()},
+                        ModelRequest{*model, hub_caller(command, caller), {}});
+  return add_job(command, "", [&](JobId, auto progress) {
+    when_removable(
+        deps_.executor, cache_,
+        [job = make_removal(deps_, cache_.named_content(), request, progress)] { job->start(); });
     return nullptr;
-  }
-  if (const auto* publication = std::get_if<mirror::PublicationName>(&subject))
-    return make_publication_warm(publication_deps(), {*publication, command, std::move(options)},
-                                 entry.progress);
-  if (model != nullptr) {
-    ModelRequest request{*model, caller, std::move(options), {}, command.from};
-    for (const std::string& name : command.with)
-      request.with.push_back(std::get<mirror::ModelReference>(mirror::read_content_name(name)));
-    return make_model_warm(model_deps, std::move(request), entry.progress);
-  }
-  ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), std::move(options)};
-  const mirror::s3::Credentials keys = s3_keys_of(authorization);
-  if (request.options.caller && !request.objects.is_url()) {
-    if (!content_.objects().is_access_key(keys)) {
-      request.reader = keys;
-    } else if (const auto grant = content_.objects().grant_of(keys.access_key)) {
-      const auto error = grant->check_prefix({request.objects.bucket, request.objects.key});
-      if (error) refusal = error->message;
-      if (error) return nullptr;
+  });
+}
+
+JobStart ContentJobs::start_unpinning(const ops::NodeCommand& command) {
+  return add_job(command, "", [&](JobId, auto progress) -> std::shared_ptr<CacheJob> {
+    const CommandSubject subject = subject_of(command);
+    if (const auto* image = std::get_if<mirror::ImageName>(&subject))
+      return make_image_unpinning(deps_, content_.registries(), *image, progress);
+    const auto released = remove_pins(deps_.pins, pins_named(subject, deps_.snapshots.all()));
+    end_unpinning(deps_, released.value_or(std::set<Digest>()), progress);
+    return nullptr;
+  });
+}
+
+mirror::HubCaller ContentJobs::hub_caller(const ops::NodeCommand& command,
+                                          const Caller& caller) const {
+  const bool may_use_node = !needs_own_credentials(command, config_);
+  mirror::HubCaller found = caller.authorization.empty() && may_use_node
+                                ? content_.hub().node_caller()
+                                : mirror::HubCaller{caller.authorization, true};
+  found.is_offline = command.offline;
+  found.keeps_public_access = command.offline && may_use_node;
+  return found;
+}
+
+std::string ContentJobs::grant_problem(const ops::NodeCommand& command,
+                                       const Caller& caller) const {
+  const CommandSubject subject = subject_of(command);
+  const auto* objects = std::get_if<mirror::ObjectReference>(&subject);
+  if (objects == nullptr || objects->is_url() || !needs_own_credentials(command, config_))
+    return {};
+  const mirror::s3::Credentials keys = s3_keys_of(caller.authorization);
+  if (!content_.objects().is_access_key(keys)) return {};
+  const auto grant = content_.objects().grant_of(keys.access_key);
+  const auto error = grant ? grant->check_prefix({objects->bucket, objects->key}) : std::nullopt;
+  return error ? error->message : "";
+}
+
+JobSources ContentJobs::make_sources(const JobContext& job, const ops::NodeCommand& command,
+                                     const Caller& caller) {
+  const CommandSubject subject = subject_of(command);
+  JobSources sources;
+  if (const auto* image = std::get_if<mirror::ImageName>(&subject)) {
+    sources.push_back(make_image_source(job, content_.registries(), *image));
+  } else if (const auto* publication = std::get_if<mirror::PublicationName>(&subject)) {
+    sources.push_back(make_publication_source(job, {*publication, command}));
+  } else if (const auto* model = std::get_if<mirror::ModelReference>(&subject)) {
+    ModelRequest request{*model, hub_caller(command, caller), job.options, false, command.from};
+    sources.push_back(make_model_source(job, content_.hub().client(), request));
+    request.is_further = true;
+    for (const std::string& name : command.with) {
+      request.model = std::get<mirror::ModelReference>(mirror::read_content_name(name));
+      sources.push_back(make_model_source(job, content_.hub().client(), request));
     }
+  } else {
+    ObjectRequest request{std::get<mirror::ObjectReference>(subject)};
+    const mirror::s3::Credentials keys = s3_keys_of(caller.authorization);
+    // A reload may have narrowed the key's grant since the command began.
+    const bool is_granted =
+        content_.objects().is_access_key(keys) && grant_problem(command, caller).empty();
+    if (job.options.caller && !request.objects.is_url() && !is_granted) request.reader = keys;
+    sources.push_back(make_object_source(job, content_.objects().reads(), content_.segments(),
+                                         std::move(request)));
   }
-  return make_object_warm(
-      {deps_, content_.objects().reads(), content_.writers(), content_.segments()},
-      std::move(request), entry.progress);
+  return sources;
 }
 
 }  // namespace waggle::node

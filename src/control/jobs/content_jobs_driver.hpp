@@ -13,6 +13,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "control/jobs/engine/fetch_job_driver.hpp"
+#include "mirror/huggingface/hub_client_driver.hpp"
 
 namespace waggle::node {
 
@@ -21,9 +23,7 @@ class ContentPath;
 class CoreLoop;
 class PauseControl;
 struct Config;
-struct PublicationDeps;
 struct Upload;
-struct WarmOptions;
 
 /// The other node that sent a command.
 struct CommandOrigin {
@@ -52,8 +52,11 @@ class ContentJobs {
   /// @param origin  nullopt: this node's own operator
   [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization,
                                const std::optional<CommandOrigin>& origin = std::nullopt);
-  /// Unless it is refused, the job ends with a call of Upload::done.
-  [[nodiscard]] JobStart publish(const ops::NodeCommand& command, Upload upload);
+  /// Unless these two are refused, their job ends with a call of `done`, as in FetchRequest.
+  [[nodiscard]] JobStart publish(const ops::NodeCommand& command, Upload upload,
+                                 std::function<void(SnapshotPtr)> done);
+  [[nodiscard]] JobStart get(const ops::NodeCommand& command, std::shared_ptr<JobTarget> target,
+                             std::function<void(SnapshotPtr)> done);
   /// True if this is a version of a publication which the caller may read.
   [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
                               const std::string& version) const;
@@ -66,6 +69,8 @@ class ContentJobs {
   /// Stops the job, and removes the volume that it has made for a caller who has not come for it.
   /// @return why not, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> cancel(JobId id, std::string cause);
+  /// The same in the background, for a job whose caller is gone.
+  void cancel_unwanted(JobId id);
   /// See JobTable::leave.
   [[nodiscard]] bool leave(JobId id) { return table_.all().contains(id) && table_.leave(id); }
   /// Cancels the jobs that would give a caller a volume for this directory.
@@ -80,25 +85,34 @@ class ContentJobs {
     bool is_remote = false;
   };
 
-  [[nodiscard]] PublicationDeps publication_deps() const;
   /// Why a user may not remove or unpin the publication, or empty.
   [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
-  void cancel_unwanted(JobId id);
   [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);
   [[nodiscard]] JobStart start_bench(const ops::NodeCommand& command, const NodeId& sender);
   [[nodiscard]] JobStart start_on_blob(const ops::NodeCommand& command, const Digest& digest);
   [[nodiscard]] JobStart start_unmount(const ops::NodeCommand& command);
-  /// @return why this node refuses, or empty
-  [[nodiscard]] std::string run(JobId id, const Caller& caller, bool is_first_run);
-  /// Null if the work is done at once, or if `refusal` is set.
-  [[nodiscard]] std::shared_ptr<CacheJob> make_job(const JobTable::Job& entry, WarmOptions options,
-                                                   const std::string& authorization,
-                                                   std::string& refusal);
+  /// Enters the command into the table, and starts the job that `make` returns, unless that is
+  /// null.
+  [[nodiscard]] JobStart add_job(
+      const ops::NodeCommand& command, std::string caller,
+      const std::function<std::shared_ptr<CacheJob>(JobId, std::shared_ptr<JobProgress>)>& make);
+  [[nodiscard]] JobStart start_fetch(const ops::NodeCommand& command, const Caller& caller,
+                                     FetchRequest request);
+  /// See Mounts::on_refetch().
+  void start_repair(const std::string& name, std::vector<std::string> paths);
+  [[nodiscard]] JobStart start_removal(const ops::NodeCommand& command, const Caller& caller);
+  [[nodiscard]] JobStart start_unpinning(const ops::NodeCommand& command);
+  [[nodiscard]] JobSources make_sources(const JobContext& job, const ops::NodeCommand& command,
+                                        const Caller& caller);
+  [[nodiscard]] mirror::HubCaller hub_caller(const ops::NodeCommand& command,
+                                             const Caller& caller) const;
+  /// Why the caller's access key does not cover the objects, or empty.
+  [[nodiscard]] std::string grant_problem(const ops::NodeCommand& command,
+                                          const Caller& caller) const;
   /// @param refusal  set if the result is nullopt
   [[nodiscard]] std::optional<WarmOptions> warm_options(const ops::NodeCommand& command,
                                                         const Caller& caller,
                                                         std::string& refusal) const;
-  void start_again(JobId id, const Caller& caller);
 
   CoreLoop& core_;
   ContentPath& content_;

@@ -31,7 +31,10 @@ class JobProgress {
   void set_commit(std::string commit) { progress_.commit = std::move(commit); }
   void set_volume(std::string id) { progress_.volume = std::move(id); }
   /// The job runs once more.
-  void start_again() { progress_ = {ops::CommandState::resolving}; }
+  void start_again() {
+    progress_ = {ops::CommandState::resolving};
+    not_cached_.clear();
+  }
   void add_size(std::uint64_t bytes) { progress_.size += bytes; }
   void correct_size(std::uint64_t added, std::uint64_t right) { progress_.size += right - added; }
   /// Bytes that took no download. They do not count for the rate.

@@ -25,10 +25,16 @@ std::optional<JobId> JobTable::join(TimePoint now, const ops::NodeCommand& comma
 std::optional<JobId> JobTable::add(TimePoint now, ops::NodeCommand command, std::string caller) {
   for (auto job = jobs_.begin(); job != jobs_.end() && jobs_.size() >= jobs_max;)
     job = job->second.is_open() ? std::next(job) : jobs_.erase(job);
-  if (running_count() >= jobs_max || jobs_.size() >= jobs_max + results_max) return std::nullopt;
+  std::size_t running = 0;
+  std::size_t open_count = 0;
   std::size_t own_count = 0;
-  for (const auto& [id, job] : jobs_)
-    own_count += job.is_open() && job.command.caller == command.caller ? 1U : 0U;
+  for (const auto& [id, job] : jobs_) {
+    if (!job.is_open() || job.command.caller.is_user != command.caller.is_user) continue;
+    ++open_count;
+    running += job.progress->has_ended() ? 0U : 1U;
+    own_count += job.command.caller == command.caller ? 1U : 0U;
+  }
+  if (running >= jobs_max || open_count >= jobs_max + results_max) return std::nullopt;
   if (command.caller.is_user && own_count >= user_jobs_max) return std::nullopt;
   auto progress = std::make_shared<JobProgress>(now, command.shown_what());
   jobs_.emplace(++last_id_, Job{std::move(command), std::move(caller), std::move(progress), now});

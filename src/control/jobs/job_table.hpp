@@ -17,10 +17,11 @@ using JobId = std::uint64_t;
 
 class JobTable {
  public:
-  /// So many may run, and so many are remembered together with those.
+  /// So many jobs of operators and pods may run, and as many of all users together. So many are
+  /// remembered, with those that run.
   static constexpr std::size_t jobs_max = 64;
   static constexpr std::size_t user_jobs_max = 16;
-  /// Further results are remembered until their callers come back.
+  /// Further results are remembered until their callers come back, also for each of the two groups.
   static constexpr std::size_t results_max = 1024;
   /// A mount's caller asks at least this often. kubelet pauses for up to 122 s.
   static constexpr Duration caller_gap_max = std::chrono::minutes(5);
@@ -28,7 +29,7 @@ class JobTable {
   /// What a job is about to download.
   struct Need {
     std::string version;      ///< equal for jobs that would store the same blobs
-    std::uint64_t bytes = 0;  ///< that a pin or a mount will keep
+    std::uint64_t bytes = 0;  ///< that it will keep until its end
   };
   enum class Admission : std::uint8_t { fetch, wait, no_room };
 
@@ -44,7 +45,7 @@ class JobTable {
     std::map<JobId, std::string> awaited{};  ///< the jobs that it waits for, with their versions
 
     /// Only its caller can attach such a job's volume, so it is useless without one.
-    [[nodiscard]] bool needs_caller() const { return command.verb == "mount"; }
+    [[nodiscard]] bool needs_caller() const { return command.verb == Verb::mount; }
     [[nodiscard]] bool is_open() const {
       return !progress->has_ended() || (needs_caller() && !is_collected);
     }
@@ -56,8 +57,6 @@ class JobTable {
   /// nullopt at a limit.
   [[nodiscard]] std::optional<JobId> add(TimePoint now, ops::NodeCommand command,
                                          std::string caller);
-  /// For a job that could not begin.
-  void remove(JobId id) { jobs_.erase(id); }
   /// A caller has been told the progress.
   void polled(TimePoint now, JobId id);
   /// One caller has given up. Returns true if the job is then unwanted.

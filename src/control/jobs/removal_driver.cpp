@@ -26,14 +26,11 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
         request_(std::move(request)),
         progress_(std::move(progress)) {}
 
-  void start() override { spawn(deps_.executor, run(shared_from_this())); }
-  void cancel() override { is_canceled_ = true; }
-
- private:
-  static asio::awaitable<void> run(std::shared_ptr<Removal> job) {
-    if (!job->is_canceled_) co_await job->remove();
+  void start() override {
+    spawn(deps_.executor, remove(), [alive = shared_from_this()] {});
   }
 
+ private:
   [[nodiscard]] bool is_meant(const Snapshot& snapshot) const {
     return mirror::is_named_by(request_.name, snapshot.pin.name, snapshot.version);
   }
@@ -41,12 +38,10 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   asio::awaitable<void> remove() {
     named_.observe_images();
     co_await end_unconfirmed_mounts();
-    if (is_canceled_) co_return;
     if (progress_->has_failed()) co_return progress_->end(steady_now());
     const auto* objects = std::get_if<mirror::ObjectReference>(&request_.name);
     if (objects != nullptr) {
       const std::uint64_t bytes = co_await named_.remove_small_objects(request_.name);
-      if (is_canceled_) co_return;
       progress_->add_size(bytes);
       progress_->add_present(bytes);
       if (bytes > 0 && !objects->is_url()) forget_packed_snapshots(objects->to_string());
@@ -61,7 +56,6 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     if (!has_found && request_.find_blobs && blobs_.empty()) {
       std::string commit;
       const std::string problem = co_await request_.find_blobs(&blobs_, &commit);
-      if (is_canceled_) co_return;
       if (!problem.empty()) progress_->fail({}, problem);
       if (problem.empty()) take_unheld_snapshots(commit);
     }
@@ -82,7 +76,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
         }))
       progress_->warn("mounted files stay until `waggle umount`");
     co_await withdraw_publication();
-    if (!is_canceled_) end_when_pins_are_saved(deps_.pins, progress_);
+    end_when_pins_are_saved(deps_.pins, progress_);
   }
 
   /// A swarm that waits for a client's next range keeps its partial file open.
@@ -100,12 +94,10 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     const auto newest = Publication::find(deps_.lookups, name);
     if (!newest || (!removed->version.empty() && !blobs_.contains(newest->manifest.digest)))
       co_return;
-    const TimePoint deadline = steady_now() + std::chrono::milliseconds(500);
-    while (!is_canceled_ && deps_.store.is_available(newest->manifest.digest)) {
-      if (steady_now() > deadline) co_return;
-      co_await sleep_for(std::chrono::milliseconds(20));
-    }
-    if (is_canceled_ || Publication::find(deps_.lookups, name) != newest) co_return;
+    const auto has_no_holder = [&] { return !deps_.store.is_available(newest->manifest.digest); };
+    const bool is_gone =
+        co_await deps_.core.waits().until(has_no_holder, std::chrono::milliseconds(500));
+    if (!is_gone || Publication::find(deps_.lookups, name) != newest) co_return;
     deps_.lookups.keep(Publication::shared_name(name), {}, content::SharedLookups::Reach::cluster);
     deps_.snapshots.share_names();
   }
@@ -125,7 +117,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       }
     }
     for (const std::string& id : ids) {
-      if (!is_canceled_ && !progress_->has_failed()) co_await deps_.mounts.release(id);
+      if (!progress_->has_failed()) co_await deps_.mounts.release(id);
     }
   }
 
@@ -198,7 +190,6 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> blobs_;
   std::set<Digest> lists_;  ///< see Snapshot::object_list()
-  bool is_canceled_ = false;
 };
 
 }  // namespace

@@ -25,7 +25,7 @@ struct RemovalRequest {
 
 /// Removes the snapshots and pins of that name, and deletes the cached blobs that belong to no
 /// other one. Fails, and changes nothing, if one of the snapshots is mounted. Replicas and
-/// containerd's blobs stay. @param named  must outlive the job's cancel()
+/// containerd's blobs stay. @param named  must outlive the job
 [[nodiscard]] std::shared_ptr<CacheJob> make_removal(const JobDeps& deps, NamedContent& named,
                                                      RemovalRequest request,
                                                      std::shared_ptr<JobProgress> progress);

@@ -26,32 +26,33 @@ asio::awaitable<std::optional<Bytes>> FileIntake::compare(std::shared_ptr<const 
   co_return std::move(*frame);
 }
 
-asio::awaitable<void> FileIntake::write(std::shared_ptr<const Bytes> block, Bytes frame) {
-  co_await end_write();
-  if (blobs_.is_over()) co_return;
+JobStep FileIntake::write(std::shared_ptr<const Bytes> block, Bytes frame) {
+  if (auto trouble = co_await end_write()) co_return trouble;
   whole_->begin_write(std::move(block));
   frame_ = std::move(frame);
+  co_return std::nullopt;
 }
 
-asio::awaitable<void> FileIntake::end_write() {
-  co_await blobs_.end_write(whole_.get());
+JobStep FileIntake::end_write() {
+  if (auto trouble = co_await whole_->end_write()) co_return trouble;
   auto frame = std::exchange(frame_, std::nullopt);
-  if (blobs_.is_over() || !delta_ || !frame) co_return;
+  if (!delta_ || !frame) co_return std::nullopt;
   const auto steps = whole_->last_steps();
   DeltaRecord{*std::move(frame), {steps.begin(), steps.end()}}.append_to(records_);
   const std::uint64_t done = whole_->written().size;
   bool pays = may_delta_pay(delta_->written().size + records_.size(), done, base_->size());
   if (pays && (records_.size() >= delta_block_bytes || done == base_->size())) {
-    const content::BodyPart part = content::BodyPart::of(records_);
-    pays = co_await delta_->append(part);
+    const JobOutcome outcome = co_await delta_->append(records_);
+    pays = !outcome;
     records_.clear();
   }
   if (!pays) delta_.reset();
+  co_return std::nullopt;
 }
 
-asio::awaitable<void> FileIntake::catch_up() {
+JobStep FileIntake::catch_up() {
   whole_ = blobs_.create();
-  for (std::uint64_t at = 0; at < done_ && !blobs_.is_over(); at += delta_block_bytes) {
+  for (std::uint64_t at = 0; at < done_; at += delta_block_bytes) {
     const auto block = std::make_shared<Bytes>();
     const std::function<bool()> read = [block, base = base_, at,
                                         checksum = checksums_->at(at / delta_block_bytes)] {
@@ -60,38 +61,40 @@ asio::awaitable<void> FileIntake::catch_up() {
     };
     const bool is_read = co_await blobs_.on_worker(read);
     if (!is_read)
-      blobs_.fail(
-          "the cached copy of the previous version is damaged; run `waggle verify`, and publish "
-          "again");
-    co_await write(block, {});
+      co_return "the cached copy of the previous version is damaged; run `waggle verify`, and "
+"publish again";
+    if (auto trouble = co_await write(block, Bytes())) co_return trouble;
   }
+  co_return std::nullopt;
 }
 
-asio::awaitable<void> FileIntake::add(std::shared_ptr<const Bytes> block) {
+JobStep FileIntake::add(std::shared_ptr<const Bytes> block) {
   std::optional<Bytes> frame;
   if (delta_) frame = co_await compare(block);
   if (!frame) delta_.reset();
-  if (!whole_ && (!frame || !frame->empty()) && !blobs_.is_over()) co_await catch_up();
-  if (whole_) co_await write(block, std::move(frame).value_or(Bytes()));
+  JobOutcome outcome;
+  if (!whole_ && (!frame || !frame->empty())) outcome = co_await catch_up();
+  if (whole_ && !outcome) outcome = co_await write(block, std::move(frame).value_or(Bytes()));
   done_ += block->size();
+  co_return outcome;
 }
 
-asio::awaitable<mirror::TreeBlob> FileIntake::finish() {
-  mirror::TreeBlob blob{{base_digest_, done_}};
-  if (!whole_) co_return blob;
-  co_await end_write();
-  blob.whole = co_await blobs_.commit(whole_.get());
-  if (delta_) {
-    blob.delta = co_await blobs_.commit(delta_.get());
-    blob.base = base_digest_;
-  }
-  co_return blob;
+JobStep FileIntake::finish(mirror::TreeBlob* blob) {
+  *blob = {{base_digest_, done_}};
+  if (!whole_) co_return std::nullopt;
+  JobOutcome outcome = co_await end_write();
+  blob->whole = whole_->written();
+  if (!outcome) outcome = co_await blobs_.commit(whole_.get());
+  if (outcome || !delta_) co_return outcome;
+  blob->delta = delta_->written();
+  blob->base = base_digest_;
+  co_return co_await blobs_.commit(delta_.get());
 }
 
 asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs, mirror::TreeBlob blob) {
   const cache::BlobHandle base = co_await blobs->open(blob.base, blob.whole.size);
   const cache::BlobHandle delta = co_await blobs->open(blob.delta.digest, blob.delta.size);
-  if (!base || !delta || blobs->is_over()) co_return false;
+  if (!base || !delta) co_return false;
   const auto whole = blobs->create();
   const auto read_next = [delta,
                           position = std::make_shared<std::uint64_t>(0)](MutableByteView out) {
@@ -108,15 +111,14 @@ asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs, mirror::TreeBl
       return base->read(at, *block) && apply_delta(record->frame, *block);
     };
     const bool is_applied = co_await blobs->on_worker(work);
-    if (blobs->is_over()) co_return false;
-    const bool is_written = co_await whole->end_write();
-    if (!is_applied || !is_written || blobs->is_over()) co_return false;
+    const JobOutcome outcome = co_await whole->end_write();
+    if (!is_applied || outcome) co_return false;
     whole->begin_write(block, *steps);
   }
-  const bool is_written = co_await whole->end_write();
-  if (!is_written || blobs->is_over() || whole->written() != blob.whole) co_return false;
-  co_await blobs->commit(whole.get());
-  co_return true;
+  JobOutcome outcome = co_await whole->end_write();
+  if (outcome || whole->written() != blob.whole) co_return false;
+  outcome = co_await blobs->commit(whole.get());
+  co_return !outcome;
 }
 
 }  // namespace waggle::node

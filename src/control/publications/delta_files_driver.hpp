@@ -1,7 +1,6 @@
 // Large files as the difference to their previous version: for the publisher and for a receiver.
 #pragma once
-
-#include "control/publications/publication_job_driver.hpp"
+#include "control/publications/publication_blobs_driver.hpp"
 
 namespace waggle::node {
 
@@ -13,24 +12,24 @@ class FileIntake {
       : blobs_(blobs), base_(std::move(base)), base_digest_(base_digest) {}
 
   /// @param block  of delta_block_bytes, except for the last
-  boost::asio::awaitable<void> add(std::shared_ptr<const Bytes> block);
-  boost::asio::awaitable<mirror::TreeBlob> finish();
+  [[nodiscard]] JobStep add(std::shared_ptr<const Bytes> block);
+  [[nodiscard]] JobStep finish(mirror::TreeBlob* blob);
 
  private:
   /// @return its frame; nullopt if the base cannot be read
   boost::asio::awaitable<std::optional<Bytes>> compare(std::shared_ptr<const Bytes> block);
   /// Returns when the write has begun.
-  boost::asio::awaitable<void> write(std::shared_ptr<const Bytes> block, Bytes frame);
+  [[nodiscard]] JobStep write(std::shared_ptr<const Bytes> block, Bytes frame);
   /// Waits for that write, and adds its record to the delta.
-  boost::asio::awaitable<void> end_write();
+  [[nodiscard]] JobStep end_write();
   /// Writes the blocks that were equal.
-  boost::asio::awaitable<void> catch_up();
+  [[nodiscard]] JobStep catch_up();
 
   PublicationBlobs& blobs_;
   cache::BlobHandle base_;
   Digest base_digest_;
-  std::shared_ptr<WholeBlob> whole_;
-  std::shared_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;
+  std::unique_ptr<WholeBlob> whole_;
+  std::unique_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;
   std::optional<Bytes> frame_;  ///< of the block that is being written
   Bytes records_;               ///< not in delta_ yet
   /// Of the equal blocks, so that a base that changes before catch_up() is noticed.

@@ -21,6 +21,10 @@ class Draft {
 
   // For the publisher.
   void beat() { set("beat", {Digest(), ++beat_count_, ""}); }
+  /// Of all files. Call it before the first add().
+  void set_size(std::uint64_t bytes) {
+    set("size", {Digest(), std::min(bytes, limits::blob_bytes_max), ""});
+  }
   void add(const mirror::TreeBlob& blob) {
     if (next_ == blobs_max) return;
     const std::string number = std::to_string(next_++);
@@ -51,6 +55,10 @@ class Draft {
     }
     ++next_;
     return blob;
+  }
+  /// 0 if the publisher has not told it.
+  [[nodiscard]] std::uint64_t size() const {
+    return get("size").value_or(content::NamedBlob()).size;
   }
   /// nullopt until it has ended; then for Publication::decode().
   [[nodiscard]] std::optional<content::NamedBlob> result() const { return get("end"); }

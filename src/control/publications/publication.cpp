@@ -71,11 +71,9 @@ Snapshot Publication::snapshot(const std::string& name, const Digest& version,
   Snapshot made{{shown_blob == manifest ? version : shown_blob.digest, name}, version.to_string()};
   made.scope = encode().media_type;  // its file keeps no media types of names
   made.bytes = shown.bytes();
-  std::uint64_t copied_bytes = 0;
-  for (const mirror::TreeEntry& entry : shown.entries)
-    copied_bytes += shown.is_copied(entry) ? entry.size : 0;
+  const TreeSpace space = TreeSpace::of(shown);
   made.files.push_back({"its manifest", shown_blob.size, shown_blob.digest,
-                        fmt::format("{} {}", shown.file_count(), copied_bytes)});
+                        fmt::format("{} {} {}", shown.file_count(), space.shared, space.own)});
   for (const mirror::TreeBlob& blob : shown.blobs)
     made.files.push_back({"", blob.whole.size, blob.whole.digest});
   for (const mirror::TreeEntry& entry : shown.entries) {
@@ -90,8 +88,9 @@ std::uint64_t file_count_of(const Snapshot& snapshot) {
   return total_of(snapshot, 0).value_or(snapshot.files.size());
 }
 
-std::uint64_t copied_bytes_of(const Snapshot& snapshot) {
-  return total_of(snapshot, 1).value_or(0);
+TreeSpace tree_space_of(const Snapshot& snapshot) {
+  return {total_of(snapshot, 1).value_or(0),
+          total_of(snapshot, 2).value_or(file_count_of(snapshot) * TreeSpace::entry_bytes)};
 }
 
 }  // namespace waggle::node

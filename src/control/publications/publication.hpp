@@ -11,6 +11,7 @@
 
 #include <optional>
 #include <string>
+#include "control/snapshots/tree_space.hpp"
 
 namespace waggle::node {
 
@@ -46,7 +47,6 @@ struct Publication {
 
 /// As users count them.
 [[nodiscard]] std::uint64_t file_count_of(const Snapshot& snapshot);
-/// What each mount adds to the disk.
-[[nodiscard]] std::uint64_t copied_bytes_of(const Snapshot& snapshot);
+[[nodiscard]] TreeSpace tree_space_of(const Snapshot& snapshot);
 
 }  // namespace waggle::node

@@ -1,4 +1,5 @@
-// The job reads the request's body, so the handler stays until the job has ended.
+// A job reads the request's body or writes the response, so the handler stays until the job has
+// ended.
 #include "control/publications/publish_route_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -9,6 +10,9 @@
 #include "http/callback_gate_driver.hpp"
 
 #include <nlohmann/json.hpp>
+#include "base/files/json_text.hpp"
+#include "control/publications/caller_target_driver.hpp"
+#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
@@ -16,6 +20,15 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr unsigned long long kept_versions_max = 1000;
+/// `waggle` gives up after 45 s without a byte.
+constexpr std::chrono::seconds frame_gap_max{10};
+
+nlohmann::ordered_json publication_json(const Snapshot& snapshot) {
+  return {{"name", snapshot.pin.name},
+          {"version", snapshot.version},
+          {"bytes", snapshot.bytes},
+          {"files", file_count_of(snapshot)}};
+}
 
 asio::awaitable<bool> read_upload(mirror::HttpExchange* exchange, MutableByteView buffer) {
   while (!buffer.empty()) {
@@ -32,26 +45,55 @@ asio::awaitable<ops::ApiResponse> run_upload(ContentJobs* jobs, mirror::HttpExch
   if (!mirror::parse_decimal(request->parameter("keep").value_or("2"), keep) || keep == 0 ||
       keep > kept_versions_max)
     co_return ops::api_error(400, "NOT_BEGUN", "--keep must be between 1 and 1000");
-  ops::NodeCommand command{"publish", std::string(request->what), true};
+  ops::NodeCommand command{Verb::publish, std::string(request->what), true};
   command.draft = request->parameter("draft").value_or("");
   command.caller = request->caller;
   mirror::CallbackGate<SnapshotPtr> gate(exchange->executor());
-  Upload upload{request->parameter("public") == "true", keep};
+  Upload upload{request->parameter("public") == "true", keep,
+                request->parameter("can_hash") == "true"};
   upload.read = [exchange](MutableByteView buffer) { return read_upload(exchange, buffer); };
-  upload.done = gate.callback();
-  const JobStart job = jobs->publish(command, std::move(upload));
+  const JobStart job = jobs->publish(command, std::move(upload), gate.callback());
   if (!job.progress) co_return ops::api_error(400, "NOT_BEGUN", job.refusal);
   const auto result = co_await gate.wait(content::no_deadline);
-  if (!result || !*result)
-    co_return ops::api_error(409, "NOT_DONE",
-                             command.what + ": " + job.progress->at(steady_now()).problem);
-  const Snapshot& snapshot = **result;
-  nlohmann::ordered_json body;
-  body["name"] = snapshot.pin.name;
-  body["version"] = snapshot.version;
-  body["bytes"] = snapshot.bytes;
-  body["files"] = file_count_of(snapshot);
-  co_return ops::api_json(body);
+  if (result && *result) co_return ops::api_json(publication_json(**result));
+  const std::string problem = job.progress->at(steady_now()).problem;
+  if (problem == Upload::needs_digests_problem)
+    co_return ops::api_error(428, "DIGESTS_NEEDED", problem);
+  co_return ops::api_error(409, "NOT_DONE", command.what + ": " + problem);
+}
+
+asio::awaitable<void> serve_download(ContentJobs* jobs, mirror::HttpExchange* exchange,
+                                     const ops::ApiRequest* request) {
+  ops::NodeCommand command{
+      .verb = Verb::get, .what = std::string(request->what), .caller = request->caller};
+  for (const auto& [name, value] : request->parameters) {
+    if (name == "include") command.include.push_back(value);
+    if (name == "exclude") command.exclude.push_back(value);
+  }
+  const auto target = std::make_shared<CallerTarget>(*exchange);
+  mirror::CallbackGate<SnapshotPtr> gate(exchange->executor());
+  const JobStart job = jobs->get(command, target, gate.callback());
+  if (!job.progress) {
+    ops::ApiResponse refusal = ops::api_error(400, "NOT_BEGUN", job.refusal);
+    co_return co_await respond(exchange, std::move(refusal));
+  }
+  exchange->begin({200, {{"Content-Type", "application/octet-stream"}}, std::nullopt});
+  exchange->on_client_gone([jobs, id = job.id] { jobs->cancel_unwanted(id); });
+  while (!gate.is_done()) {
+    static_cast<void>(
+        co_await target->send(CallerTarget::Kind::keep_alive, 0, content::BodyPart()));
+    co_await gate.is_done_by(std::chrono::steady_clock::now() + frame_gap_max);
+  }
+  exchange->on_client_gone(nullptr);
+  const auto snapshot = co_await gate.wait(content::no_deadline);
+  const ops::CommandProgress progress = job.progress->at(steady_now());
+  nlohmann::ordered_json result;
+  if (*snapshot) result = publication_json(**snapshot);
+  if (!*snapshot) result["problem"] = progress.problem;
+  if (!progress.warning.empty()) result["warning"] = progress.warning;
+  const std::string text = dump_json(result);
+  static_cast<void>(
+      co_await target->send(CallerTarget::Kind::end, 0, content::BodyPart::of(as_bytes(text))));
 }
 
 asio::awaitable<void> serve_upload(ContentJobs* jobs, mirror::HttpExchange* exchange,
@@ -63,6 +105,10 @@ asio::awaitable<void> serve_upload(ContentJobs* jobs, mirror::HttpExchange* exch
 }  // namespace
 
 void add_publish_route(AdminServer& server, ContentJobs& jobs) {
+  server.add_route({"GET", "/api/v1/publications", ops::ApiRequest::Access::user,
+                    [&jobs](mirror::HttpExchange& exchange, const ops::ApiRequest& request) {
+                      return serve_download(&jobs, &exchange, &request);
+                    }});
   server.add_route({"POST", "/api/v1/publications", ops::ApiRequest::Access::user,
                     [&jobs](mirror::HttpExchange& exchange, const ops::ApiRequest& request) {
                       return serve_upload(&jobs, &exchange, &request);

@@ -1,4 +1,4 @@
-// POST /api/v1/publications. The fields: api/openapi.yaml.
+// POST and GET /api/v1/publications. The fields: api/openapi.yaml.
 #pragma once
 
 namespace waggle::node {

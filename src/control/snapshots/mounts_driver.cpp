@@ -28,6 +28,8 @@
 #include <filesystem>
 #include <utility>
 #include <vector>
+#include "control/jobs/engine/job_core.hpp"
+#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
@@ -38,7 +40,6 @@ constexpr std::size_t mount_thread_count = 3;
 constexpr std::size_t volume_id_bytes = 16;
 constexpr mode_t closed_folder_mode = 0710;
 constexpr mode_t open_folder_mode = 0711;
-constexpr Duration directory_poll_period = std::chrono::milliseconds(10);
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
 
 /// Runs `job` on `threads`. @return its result
@@ -64,11 +65,6 @@ struct LateResult {
     is_set = true;
   }
 };
-
-/// An overlay goes on showing a file that was replaced below it.
-bool is_repairable(const MountRecord& record) {
-  return record.kind == "bind" || record.kind == "link" || record.is_ending();
-}
 
 struct Watched {
   VolumeState volume;
@@ -192,6 +188,7 @@ void Mounts::load(Snapshots& snapshots) {
       restore(id, *record, snapshots);
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
+      if (!record && restore_previous(id, snapshots)) continue;
       ::unlink(record_of(id).c_str());
       post_task(threads(Pool::trees), [folder = folder_of(id)] { VolumeTree::remove(folder); });
     } else {
@@ -224,6 +221,32 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
   }
 }
 
+bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
+  const auto successor = read_file(successor_file_of(id), limits::MiB, PipeTimeouts{});
+  if (!successor) return false;
+  const auto record = MountRecord::decode(*successor);
+  if (record && has_rebooted_since(*record)) return false;
+  PreviousTree tree{record ? "" : *successor, {}};
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(folder_of(id), error), end; !error && file != end;
+       file.increment(error)) {
+    if (SnapshotPtr snapshot = snapshots.find(file->path().filename()))
+      tree.snapshots.push_back(std::move(snapshot));
+  }
+  if (tree.snapshots.empty()) return false;
+  table_.add_previous(id, std::move(tree));
+  return true;
+}
+
+// In the order of evictions, so that a download which needs the room finds it free.
+bool Mounts::remove_previous_trees(bool needs_all_room) {
+  const std::vector<std::string> ids = table_.take_ended_previous(needs_all_room);
+  for (const std::string& id : ids)
+    post_task(content_.payload().ordered_workers(),
+              [folder = folder_of(id)] { VolumeTree::remove(folder); });
+  return !ids.empty();
+}
+
 void Mounts::mark_missing() {
   for (const auto& [id, volume] : all()) {
     for (const SnapshotPtr& snapshot : volume.snapshots) {
@@ -251,9 +274,12 @@ VolumeTree Mounts::volume_tree(const std::string& id) const {
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
                                                 MountRequest request) {
-  while (!creating_.insert(request.directory).second) co_await sleep_for(directory_poll_period);
+  const auto is_free = [&] { return !creating_.contains(request.directory); };
+  co_await turns_.until(is_free);
+  creating_.insert(request.directory);
   Created created = co_await create_alone(std::move(snapshots), request);
   creating_.erase(request.directory);
+  turns_.notify();
   co_return created;
 }
 
@@ -269,6 +295,7 @@ asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> s
     const std::string id = created.id;
     created = co_await fill(id, false, request.is_for_pod);
   }
+  if (request.replaces) table_.expect_to_replace(created.id);
   if (created.id.empty() || !request.place) co_return created;
   created.problem = co_await attach(created.id, *request.place, request.replaces);
   if (created.problem.empty()) co_return created;
@@ -279,6 +306,16 @@ asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> s
 
 asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request) {
+  // A further mount of a version waits for the first, whose copies it links to.
+  const auto can_share = [&] {
+    const auto first = all().find(table_.tree_with_copies(*snapshots.front()));
+    return first == all().end() || first->second.ready_at;
+  };
+  co_await turns_.until(can_share);
+  const std::uint64_t tree_bytes =
+      Publication::of(*snapshots.front()) ? table_.bytes_of_further_tree(*snapshots.front()) : 0;
+  if (tree_bytes > core_.inventory().disk_room_bytes())
+    co_return Created{"", room_problem(core_.inventory(), 0, tree_bytes)};
   if (all().size() >= VolumeTable::volumes_max)
     co_return Created{"", "this node has the limit of 4096 mounts; see `waggle mount`"};
   // Whoever can guess the id could read the files.
@@ -286,7 +323,11 @@ asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshot
   randombytes_buf(random.data(), random.size());
   const std::string id = volume_prefix_ + to_hex(random).substr(volume_prefix_.size());
   table_.add(core_.now(), id, record_for(snapshots, request), snapshots, request.site);
-  co_return co_await fill(id, true, request.is_for_pod);
+  core_.inventory().upkeep(core_.now());
+  core_.pump();
+  Created created = co_await fill(id, true, request.is_for_pod);
+  turns_.notify();
+  co_return created;
 }
 
 asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool is_for_pod) {
@@ -301,8 +342,10 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
     }
   }
   if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile"};
-  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign, snapshots,
-                                                    is_for_pod, directory = directory_,
+  const std::string other = table_.tree_with_copies(*snapshots.front(), id);
+  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign, is_new,
+                                                    sibling = other.empty() ? "" : tree_of(other),
+                                                    snapshots, is_for_pod, directory = directory_,
                                                     site = all().at(id).site,
                                                     site_file = site_file_of(id),
                                                     folder = folder_of(id)] {
@@ -312,8 +355,8 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
     for (const SnapshotPtr& snapshot : snapshots)
       static_cast<void>(
           write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
-    static_cast<void>(write_file_atomically(site_file, site, 0600));
-    VolumeTree::Outcome built = tree.build(foreign);
+    if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
+    VolumeTree::Outcome built = tree.build(foreign, sibling);
     const std::string problem =
         is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
     if (!problem.empty())
@@ -330,6 +373,7 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   if (has_lost && outcome.problem.empty())
     outcome.problem = "a cached file was damaged; run the command again";
   if (all().contains(id) && outcome.problem.empty()) {
+    table_.add_unplanned(id, outcome.unplanned_bytes);
     table_.set_ready(core_.now(), id);
     co_return Created{id};
   }
@@ -377,13 +421,21 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place,
 
 asio::awaitable<Mounts::Changed> Mounts::change(std::string directory,
                                                 std::function<Changed()> work) {
-  while (!changing_.insert(directory).second) co_await sleep_for(directory_poll_period);
-  const auto result = std::make_shared<LateResult<Changed>>();
-  if (!DirectoryCalls::start({directory, [result, work] { result->set(work()); }}))
-    result->set({"waggled cannot start a thread; raise its limit of tasks"});
-  while (!result->is_set) co_await sleep_for(directory_poll_period);
+  const auto is_free = [&] { return !changing_.contains(directory); };
+  co_await turns_.until(is_free);
+  changing_.insert(directory);
+  mirror::CallbackGate<Changed> gate(executor_);
+  // The gate's timer must not end on that thread.
+  const auto call = [executor = executor_, work,
+                     done = std::make_shared<content::Callback<Changed>>(gate.callback())] {
+    post_task(executor, [result = work(), tell = std::exchange(*done, nullptr)] { tell(result); });
+  };
+  if (!DirectoryCalls::start({directory, call}))
+    gate.callback()(Changed{"waggled cannot start a thread; raise its limit of tasks"});
+  const auto result = co_await gate.wait(content::no_deadline);
   changing_.erase(directory);
-  co_return result->value;
+  turns_.notify();
+  co_return *result;
 }
 
 asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
@@ -417,14 +469,24 @@ asio::awaitable<std::string> Mounts::save(std::string id) {
   co_return co_await result_on(ordered(), job);
 }
 
-asio::awaitable<void> Mounts::release(std::string id) {
+asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
   if (!all().contains(id)) co_return;
   const std::vector<SnapshotPtr> snapshots = all().at(id).snapshots;
-  table_.release(core_.now(), id);
-  const std::function<bool()> job = [snapshots, store = store_, record = record_of(id),
-                                     folder = folder_of(id)] {
+  table_.release(core_.now(), id, is_blind);
+  std::vector<std::string> ended = table_.take_ended_previous();
+  std::optional<std::string> successor;
+  if (table_.previous().contains(id)) successor = table_.previous().at(id).successor;
+  if (!successor) ended.push_back(id);
+  const std::function<bool()> job = [snapshots, ended, successor,
+                                     successor_file = successor_file_of(id), store = store_,
+                                     record = record_of(id), directory = directory_ + "/"] {
+    if (successor == "") {
+      ::rename(record.c_str(), successor_file.c_str());
+    } else if (successor) {
+      static_cast<void>(write_file_atomically(successor_file, *successor, 0600));
+    }
     ::unlink(record.c_str());
-    VolumeTree::remove(folder);
+    for (const std::string& folder : ended) VolumeTree::remove(directory + folder);
     // The files' times give the order of eviction after a restart.
     for (const SnapshotPtr& snapshot : snapshots) {
       for (const Digest& blob : snapshot->blobs())
@@ -467,7 +529,8 @@ asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
     };
     const Changed changed = co_await change(directory, job);
     if (!changed.problem.empty()) co_return changed.problem;
-    co_await release_unless_shown(id);
+    table_.set_unmounted(id, false);
+    co_await sweep_until(content::no_deadline);
   }
   co_return "";
 }
@@ -515,7 +578,7 @@ asio::awaitable<void> Mounts::release_ended() {
                 loggable(before.record.directory));
     ended.push_back(id);
   }
-  for (const std::string& id : ended) co_await release(id);
+  for (const std::string& id : ended) co_await release(id, !mirror::sees_all_processes());
   for (const std::string& id : changed) {
     if (all().contains(id)) static_cast<void>(co_await save(id));
   }
@@ -528,12 +591,11 @@ void Mounts::note_lost(const Digest& digest) {
       if (file == snapshot->files.end() || !mark_lost(id, digest) || volume.record.is_for_copy())
         continue;
       logger(LogModule::cache)
-          .error("{} in {} may have wrong bytes; {}", loggable(file->path),
-                 loggable(volume.record.directory),
-                 is_repairable(volume.record)
-                     ? "it is replaced from a peer, or else after `waggle warm " +
-                           loggable(exact_name_of(*snapshot)) + "`"
-                     : "delete its pod, so that it mounts again");
+          .error(
+              "{} in {} may have wrong bytes; it is replaced from a peer or the origin, or else "
+              "after `waggle warm {}`",
+              loggable(file->path), loggable(volume.record.directory),
+              loggable(exact_name_of(*snapshot)));
     }
   }
 }
@@ -550,9 +612,12 @@ asio::awaitable<void> Mounts::repair(std::string id) {
       co_await fetch_from_holders(&content_.store(), digest, *size);
     }
   }
+  refetch(id);
   if (back.empty() || !all().contains(id)) co_return;
-  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back] {
-    return tree.relink(back);
+  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back,
+                                                    kind = all().at(id).record.kind] {
+    // An overlay goes on showing a file that was replaced below it.
+    return kind == "overlay" ? tree.rewrite(back) : tree.relink(back);
   };
   const VolumeTree::Outcome outcome = co_await result_on(threads(Pool::trees), job);
   const auto volume = all().find(id);
@@ -566,17 +631,34 @@ asio::awaitable<void> Mounts::repair(std::string id) {
             loggable(volume->second.record.directory));
 }
 
+void Mounts::refetch(const std::string& id) {
+  if (!all().contains(id) || !refetch_) return;
+  const Volume& volume = all().at(id);
+  std::map<std::string, std::vector<std::string>> paths;
+  for (const SnapshotPtr& snapshot : volume.snapshots) {
+    for (const SnapshotEntry& file : snapshot->files) {
+      if (volume.lost.contains(file.digest) && !content_.store().is_available(file.digest) &&
+          !Publication::of(*snapshot))
+        paths[exact_name_of(*snapshot)].push_back(file.path);
+    }
+  }
+  if (paths.empty() || !table_.take_refetch(core_.now(), id)) return;
+  for (auto& [name, files] : paths) refetch_(name, std::move(files));
+}
+
 asio::awaitable<void> Mounts::run_upkeep() {
   co_await sweep_until(content::no_deadline);
   std::vector<std::string> damaged;
   for (const auto& [id, volume] : all()) {
-    if (!volume.lost.empty() && is_repairable(volume.record)) damaged.push_back(id);
+    if (!volume.lost.empty() && !volume.record.kind.empty()) damaged.push_back(id);
   }
   for (const std::string& id : damaged) co_await repair(id);
   is_in_upkeep_ = false;
 }
 
 void Mounts::upkeep() {
+  table_.touch_unknown_trees(core_.now());
+  remove_previous_trees(core_.inventory().spare_disk_bytes() == 0);
   if (!all().empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
 }
 

@@ -21,23 +21,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include "base/io/waits_driver.hpp"
+#include "control/snapshots/mount_request.hpp"
 
 namespace waggle::node {
 
 class ContentPath;
 class CoreLoop;
 class Snapshots;
-
-struct MountRequest {
-  std::string directory;
-  std::string layout;
-  /// Set: waggled attaches the tree itself. Otherwise the caller does, and calls confirm().
-  std::optional<WarmDirectory> place{};
-  bool replaces = false;  ///< a mount that the directory shows
-  bool is_for_pod = false;
-  std::optional<std::uint32_t> user{};  ///< see MountRecord
-  std::string site{};                   ///< see Volume
-};
 
 /// All calls on the executor's thread.
 class Mounts {
@@ -69,8 +60,9 @@ class Mounts {
   [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
   /// Lets the caller read an unconfirmed volume, whose time begins anew. False if it has ended.
   [[nodiscard]] boost::asio::awaitable<bool> lend(std::string id);
-  /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
-  boost::asio::awaitable<void> release(std::string id);
+  /// Ends the holds at once, and removes the tree. Does nothing for an unknown id. @param is_blind
+  /// see VolumeTable::release()
+  boost::asio::awaitable<void> release(std::string id, bool is_blind = false);
   boost::asio::awaitable<void> release_unconfirmed(std::string id);
   /// Releases the volume, unless waggled sees a mount of it. It is then kept until that has ended.
   boost::asio::awaitable<void> release_unless_shown(std::string id);
@@ -80,6 +72,15 @@ class Mounts {
   [[nodiscard]] boost::asio::awaitable<std::string> unmount(WarmDirectory place);
   /// Releases the volumes whose mounts were ended by other means. Returns within 2 s.
   boost::asio::awaitable<void> sweep();
+  /// See Inventory::on_blob_changed().
+  void blob_changed(const Digest& digest) {
+    if (table_.blob_changed(digest)) remove_previous_trees(false);
+  }
+  /// Frees the room of all trees of released volumes. @return whether there was one
+  bool drop_previous_trees() { return remove_previous_trees(true); }
+  /// Names who is asked to fetch damaged files again that no node holds.
+  using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
+  void on_refetch(Refetch refetch) { refetch_ = std::move(refetch); }
   /// Sweeps, and repairs the files of damaged blobs.
   void upkeep();
 
@@ -90,7 +91,8 @@ class Mounts {
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
 
  private:
-  /// Long work of one kind does not delay the others. `copies` builds the trees of `waggle get`.
+  /// Long work of one kind does not delay the others. `copies` builds the trees for 0.4.0's `waggle
+  /// get`.
   enum class Pool : std::uint8_t { records, trees, copies };
   /// The result of a change to a user's directory.
   struct Changed {
@@ -107,6 +109,13 @@ class Mounts {
   [[nodiscard]] std::string site_file_of(const std::string& id) const {
     return folder_of(id) + "/site";
   }
+  /// Marks a previous tree. It has the id of its successor, or else the record that the volume had.
+  [[nodiscard]] std::string successor_file_of(const std::string& id) const {
+    return folder_of(id) + "/successor";
+  }
+  /// @return false if the folder is not that of a previous tree
+  bool restore_previous(const std::string& id, Snapshots& snapshots);
+  bool remove_previous_trees(bool needs_all_room);
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
   /// An empty file that says that the volume's copy of the blob may be wrong.
   [[nodiscard]] std::string mark_of(const std::string& id, const Digest& blob) const {
@@ -130,6 +139,7 @@ class Mounts {
   boost::asio::awaitable<void> run_sweeps();
   boost::asio::awaitable<void> release_ended();
   boost::asio::awaitable<void> repair(std::string id);
+  void refetch(const std::string& id);
   boost::asio::awaitable<void> run_upkeep();
   /// A pool's threads start with its first use.
   [[nodiscard]] boost::asio::any_io_executor threads(Pool pool);
@@ -143,8 +153,10 @@ class Mounts {
   std::string directory_;
   std::string volume_prefix_;
   VolumeTable table_;
+  Refetch refetch_;
   std::vector<std::function<void()>> next_sweep_;  ///< its waiters
-  std::set<std::string> creating_;                 ///< directories for which create() is running
+  Waits turns_{executor_};          ///< for the next two, and for trees that are being built
+  std::set<std::string> creating_;  ///< directories for which create() is running
   std::set<std::string> changing_;  ///< the same for change(); looks at them do not count
   DirectoryCalls looks_;            ///< belongs to the running sweep
   bool is_sweeping_ = false;

@@ -37,13 +37,14 @@ std::optional<mirror::ImageDocument> read_cached_document(const cache::BlobHandl
   return mirror::read_image_document(as_text(bytes), mirror::own_architecture);
 }
 
-void name_loose_blob(NamedContent::LooseBlob& blob, const Provenance& provenance) {
+void name_loose_blob(NamedContent::LooseBlob& blob, const Provenance& provenance,
+                     const mirror::s3::ObjectReads& buckets) {
   const auto place = std::ranges::find_if(provenance.suppliers(), [](const Supplier& supplier) {
     return !supplier.place.name.empty();
   });
   if (place != provenance.suppliers().end()) {
     constexpr std::string_view models = "hf:models/";
-    const std::string& name = place->place.name;
+    const std::string name = buckets.local_name_of(place->place);
     if (blob.name.empty() || place->place.protocol == content::Protocol::huggingface)
       blob.name = name.starts_with(models) ? "hf:" + name.substr(models.size()) : name;
   }
@@ -128,7 +129,7 @@ std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
       continue;
     LooseBlob blob{
         key.digest, copy.bytes, std::string(content_.activity().names().find(key.digest)), {}};
-    name_loose_blob(blob, content_.provenance().of(key.digest));
+    name_loose_blob(blob, content_.provenance().of(key.digest), content_.objects().reads());
     if (!blob.name.empty()) blobs.push_back(std::move(blob));
   }
   return blobs;

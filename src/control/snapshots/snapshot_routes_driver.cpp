@@ -198,11 +198,11 @@ SnapshotRoutes::Answer SnapshotRoutes::list_jobs(const ops::ApiRequest* request)
     // Only the operator may see the digests that rm and bench name.
     const bool is_shown =
         request->may_act_for(command.caller.user()) ||
-        (!request->caller.is_user && (command.verb == "warm" || command.verb == "mount") &&
+        (!request->caller.is_user && (command.verb == Verb::warm || command.verb == Verb::mount) &&
          !is_hidden(command.shown_what()) && std::ranges::none_of(command.with, is_hidden));
     if (!job.is_open() || !is_shown) continue;
     list.push_back({{"id", std::to_string(id)},
-                    {"verb", command.verb},
+                    {"verb", verb_name(command.verb)},
                     {"name", command.shown_what()},
                     {"directory", command.mount.empty() ? command.to : command.mount}});
     ops::add_progress(list.back(), job.progress->at(steady_now()));

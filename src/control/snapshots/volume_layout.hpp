@@ -18,10 +18,9 @@ struct VolumeFile {
   std::uint64_t size = 0;
   Digest digest;
   Digest blob = digest;  ///< that has its bytes
-  /// Set: the file is a copy of the blob from there on, and has the next two. Else it is a hard
-  /// link.
+  /// Set: the file is a copy of the blob from there on, with its own time. Else it is a hard link.
   std::optional<std::uint64_t> offset{};
-  bool is_executable = false;
+  std::optional<bool> is_executable{};  ///< nullopt: its source has no modes, so either will do
   std::uint64_t modified_seconds = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
@@ -49,9 +50,20 @@ std::string volume_prefix_of(const std::string& cluster, const std::string& node
   return sha256_of(as_bytes(cluster + "\n" + node)).hex().substr(0, 8);
 }
 
+VolumeTable::VolumeTable(Inventory& inventory) : inventory_(inventory) {
+  inventory_.set_use_test([this](const Digest& blob) {
+    return std::ranges::any_of(previous_, [&blob](const auto& tree) {
+      return tree.second.successor.empty() && tree.second.blobs.contains(blob);
+    });
+  });
+}
+
+VolumeTable::~VolumeTable() { inventory_.set_use_test({}); }
+
 void VolumeTable::add(TimePoint now, const std::string& id, MountRecord record,
                       std::vector<SnapshotPtr> snapshots, const std::string& site) {
   WAGGLE_ASSERT(!volumes_.contains(id));
+  inventory_.disk_taken(bytes_of_further_trees(snapshots));
   Volume& volume = volumes_[id];
   volume.record = std::move(record);
   volume.site = site.empty() ? id : site;
@@ -90,19 +102,30 @@ std::optional<VolumeTable::Verdict> VolumeTable::confirm(const std::string& id,
                                                          const std::string& kind) {
   Volume* volume = find(id);
   if (volume == nullptr || volume->is_unmounted) return std::nullopt;
+  if (std::exchange(volume->replaces, false) && volume->record.kind.empty()) {
+    for (auto& [other_id, other] : volumes_) {
+      if (is_attached(other_id) && !is_attached(other.replaced_by) &&
+          other.record.user == volume->record.user &&
+          other.is_at(volume->record.directory, volume->site == id ? "" : volume->site))
+        other.replaced_by = id;
+    }
+  }
   // "detaching" is not written, so that a full disk does not prevent an unmount.
   if (std::exchange(volume->record.kind, kind) == kind || kind == "detaching") return Verdict::keep;
   if (kind == "detached") mark_detached(*volume);
   return Verdict::save;
 }
 
-void VolumeTable::set_unmounted(const std::string& id) {
-  if (Volume* volume = find(id)) volume->is_unmounted = true;
+void VolumeTable::set_unmounted(const std::string& id, bool is_known_unused) {
+  Volume* volume = find(id);
+  if (volume == nullptr) return;
+  volume->is_unmounted = true;
+  volume->is_known_unused = is_known_unused;
 }
 
 void VolumeTable::set_unmounted_at(const std::string& directory) {
   for (auto& [id, volume] : volumes_) {
-    if (volume.record.directory == directory && volume.ready_at) volume.is_unmounted = true;
+    if (volume.record.directory == directory && volume.ready_at) set_unmounted(id);
   }
 }
 
@@ -119,10 +142,131 @@ VolumeTable::Verdict VolumeTable::judge(TimePoint looked_at, const std::string& 
   return verdict;
 }
 
-bool VolumeTable::release(TimePoint now, const std::string& id) {
+bool VolumeTable::release(TimePoint now, const std::string& id, bool is_blind) {
   const auto volume = volumes_.extract(id);
-  if (volume) set_snapshots(now, volume.mapped(), {});
-  return !volume.empty();
+  if (!volume) return false;
+  Volume& ended = volume.mapped();
+  if (is_blind && !ended.is_known_unused && !ended.record.kind.empty()) {
+    add_previous(id, {"", ended.snapshots});
+  } else if (is_attached(ended.replaced_by) && ended.lost.empty()) {
+    add_previous(id, {ended.replaced_by, ended.snapshots});
+  } else {
+    inventory_.disk_returned(bytes_of_further_trees(ended.snapshots));
+  }
+  set_snapshots(now, ended, {});
+  return true;
+}
+
+void VolumeTable::expect_to_replace(const std::string& id) {
+  if (Volume* volume = find(id)) volume->replaces = true;
+}
+
+void VolumeTable::add_unplanned(const std::string& id, std::uint64_t bytes) {
+  if (Volume* volume = find(id)) volume->unplanned_bytes += bytes;
+  inventory_.disk_taken(bytes);
+}
+
+void VolumeTable::add_previous(const std::string& id, PreviousTree tree) {
+  WAGGLE_ASSERT(!volumes_.contains(id));
+  for (const SnapshotPtr& snapshot : tree.snapshots) {
+    for (const SnapshotEntry& file : snapshot->files) {
+      if (file.size > 0) tree.blobs.insert(file.digest);
+    }
+  }
+  tree.serial = ++previous_count_;
+  tree.is_dropped =
+      tree.snapshots.empty() || std::ranges::any_of(tree.blobs, [this](const Digest& blob) {
+        return !inventory_.size_here(blob);
+      });
+  previous_[id] = std::move(tree);
+  if (const auto unknown = unknown_trees(); unknown.size() > unknown_trees_max)
+    unknown.back()->is_dropped = true;
+}
+
+std::vector<PreviousTree*> VolumeTable::unknown_trees() {
+  std::vector<PreviousTree*> trees;
+  for (auto& [id, tree] : previous_) {
+    if (tree.successor.empty() && !tree.is_dropped) trees.push_back(&tree);
+  }
+  std::ranges::sort(trees, std::greater(), &PreviousTree::serial);
+  return trees;
+}
+
+void VolumeTable::touch_unknown_trees(TimePoint now) {
+  if (now < next_touch_) return;
+  next_touch_ = now + std::chrono::minutes(1);
+  std::set<Digest> touched;
+  std::uint64_t bytes = 0;
+  for (const PreviousTree* tree : unknown_trees()) {
+    if (bytes > inventory_.catalog().quota_bytes() / 2) break;
+    for (const Digest& blob : tree->blobs) {
+      if (!touched.insert(blob).second) continue;
+      inventory_.touch(now, blob);
+      bytes += inventory_.size_here(blob).value_or(0);
+    }
+  }
+}
+
+bool VolumeTable::take_refetch(TimePoint now, const std::string& id) {
+  Volume* volume = find(id);
+  if (volume == nullptr || now < volume->next_refetch) return false;
+  volume->next_refetch = now + volume->refetches.next_delay();
+  return true;
+}
+
+bool VolumeTable::blob_changed(const Digest& blob) {
+  bool ends_one = false;
+  for (auto& [id, tree] : previous_) {
+    if (tree.blobs.contains(blob) && !inventory_.size_here(blob)) ends_one = tree.is_dropped = true;
+  }
+  return ends_one;
+}
+
+std::vector<std::string> VolumeTable::take_ended_previous(bool needs_all_room) {
+  std::vector<std::string> ids;
+  for (const auto& [id, tree] : previous_) {
+    if (needs_all_room || tree.is_dropped ||
+        (!tree.successor.empty() && !is_attached(tree.successor)))
+      ids.push_back(id);
+  }
+  for (const std::string& id : ids)
+    inventory_.disk_returned(bytes_of_further_trees(previous_.extract(id).mapped().snapshots));
+  return ids;
+}
+
+bool VolumeTable::is_attached(const std::string& id) const {
+  const auto volume = volumes_.find(id);
+  return volume != volumes_.end() && !volume->second.record.kind.empty() &&
+         volume->second.record.kind != "detached";
+}
+
+std::string VolumeTable::tree_with_copies(const Snapshot& snapshot, const std::string& own) const {
+  if (tree_space_of(snapshot).shared == 0) return {};
+  const auto has_manifest = [&snapshot](const std::vector<SnapshotPtr>& its) {
+    return !its.empty() && Publication::of(*its.front()) &&
+           its.front()->files.front().digest == snapshot.files.front().digest;
+  };
+  std::string unfinished;
+  for (const auto& [id, volume] : volumes_) {
+    if (id == own || !has_manifest(volume.snapshots)) continue;
+    if (volume.ready_at) return id;
+    unfinished = id;
+  }
+  for (const auto& [id, tree] : previous_) {
+    if (has_manifest(tree.snapshots)) return id;
+  }
+  return unfinished;
+}
+
+std::uint64_t VolumeTable::bytes_of_further_tree(const Snapshot& snapshot) const {
+  const TreeSpace space = tree_space_of(snapshot);
+  return space.own + (tree_with_copies(snapshot).empty() ? space.shared : 0);
+}
+
+std::uint64_t VolumeTable::bytes_of_further_trees(const std::vector<SnapshotPtr>& snapshots) const {
+  std::uint64_t bytes = 0;
+  for (const SnapshotPtr& snapshot : snapshots) bytes += bytes_of_further_tree(*snapshot);
+  return bytes;
 }
 
 bool VolumeTable::set_lost(const std::string& id, const Digest& blob, bool is_lost) {

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <vector>
+#include "base/backoff.hpp"
 
 namespace waggle::node {
 
@@ -56,16 +57,37 @@ struct Volume : VolumeState {
   std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
   bool is_shown = false;    ///< by its directory, at the last look
 
+  bool replaces = false;  ///< when it is confirmed, the other volumes of its directory
+  std::string replaced_by{};
+  bool is_known_unused = false;  ///< the one who has unmounted it has seen no other mount
+  TimePoint next_refetch{};
+  Backoff refetches{{std::chrono::seconds(10), std::chrono::hours(1)}};
+  std::uint64_t unplanned_bytes = 0;  ///< see VolumeTree::Outcome
+
   /// @param wanted_site  empty: any
   [[nodiscard]] bool is_at(const std::string& directory, const std::string& wanted_site) const {
     return record.directory == directory && (wanted_site.empty() || wanted_site == site);
   }
 };
 
+/// The files of a released volume, for readers that are still in it. It holds no blob, and ends
+/// when one of them leaves the cache.
+struct PreviousTree {
+  /// The volume that `--replace` has switched to, with which it ends. Empty: waggled cannot see
+  /// whether a container uses the tree, so its blobs are evicted last.
+  std::string successor;
+  std::vector<SnapshotPtr> snapshots;
+  std::set<Digest> blobs{};
+  bool is_dropped = false;
+  std::uint64_t serial = 0;
+};
+
 /// Calls with an unknown id do nothing.
 class VolumeTable {
  public:
   static constexpr std::size_t volumes_max = 4096;
+  /// Of the previous trees whose use is unknown. The oldest gives way.
+  static constexpr std::size_t unknown_trees_max = 64;
   /// A tree that nobody confirms is released after this time.
   static constexpr Duration unconfirmed_time_max = std::chrono::minutes(5);
 
@@ -73,7 +95,10 @@ class VolumeTable {
   enum class Verdict : std::uint8_t { keep, save, release };
 
   /// @param inventory  must outlive the object
-  explicit VolumeTable(Inventory& inventory) : inventory_(inventory) {}
+  explicit VolumeTable(Inventory& inventory);
+  ~VolumeTable();
+  VolumeTable(const VolumeTable&) = delete;
+  VolumeTable& operator=(const VolumeTable&) = delete;
 
   /// @pre the id is new
   void add(TimePoint now, const std::string& id, MountRecord record,
@@ -83,21 +108,43 @@ class VolumeTable {
                                   const std::vector<SnapshotPtr>& snapshots,
                                   const std::string& site = {});
   void set_ready(TimePoint now, const std::string& id);
+  void expect_to_replace(const std::string& id);
+  void add_unplanned(const std::string& id, std::uint64_t bytes);
   /// @param kind  see MountRecord  @return nullopt if the volume has ended
   [[nodiscard]] std::optional<Verdict> confirm(const std::string& id, const std::string& kind);
-  void set_unmounted(const std::string& id);
+  void set_unmounted(const std::string& id, bool is_known_unused = true);
   /// For all volumes of the directory whose trees are built.
   void set_unmounted_at(const std::string& directory);
   /// A look counts only if the volume has not changed since it began.
   [[nodiscard]] Verdict judge(TimePoint looked_at, const std::string& id, const VolumeState& before,
                               const MountSighting& sighting);
-  /// Ends the holds. The blobs count as used now, because reads through a mount are not seen.
-  bool release(TimePoint now, const std::string& id);
+  /// Ends the holds. The blobs count as used now, because reads through a mount are not seen. A
+  /// replaced volume becomes a previous tree.
+  /// @param is_blind  waggled cannot see other processes' mounts, so any volume may have to stay as
+  /// one
+  bool release(TimePoint now, const std::string& id, bool is_blind = false);
+  /// Counts the blobs of the trees whose use is unknown as used now. Older ones beyond half of the
+  /// cache are left to age.
+  void touch_unknown_trees(TimePoint now);
+  /// True if it is time to ask the origin for the volume's lost blobs. Each try doubles the next
+  /// wait.
+  [[nodiscard]] bool take_refetch(TimePoint now, const std::string& id);
+  void add_previous(const std::string& id, PreviousTree tree);
+  /// See Inventory::on_blob_changed(). @return true if a previous tree has to end
+  bool blob_changed(const Digest& blob);
+  /// Forgets and returns the previous trees whose time is over, or whose room is needed.
+  [[nodiscard]] std::vector<std::string> take_ended_previous(bool needs_all_room = false);
   /// @return whether that is a change
   bool set_lost(const std::string& id, const Digest& blob, bool is_lost);
 
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
+  [[nodiscard]] const std::map<std::string, PreviousTree>& previous() const { return previous_; }
+  /// The id of a tree that has, or will have, the snapshot's copied files; else empty. @param own
+  /// a volume that does not count
+  [[nodiscard]] std::string tree_with_copies(const Snapshot& snapshot,
+                                             const std::string& own = {}) const;
+  [[nodiscard]] std::uint64_t bytes_of_further_tree(const Snapshot& snapshot) const;
   /// As of the last look. Empty if waggled has seen no mount there.
   [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory,
                                                   const std::string& site = {}) const;
@@ -108,10 +155,18 @@ class VolumeTable {
 
  private:
   [[nodiscard]] Volume* find(const std::string& id);
+  /// Newest first.
+  [[nodiscard]] std::vector<PreviousTree*> unknown_trees();
+  [[nodiscard]] bool is_attached(const std::string& id) const;
+  [[nodiscard]] std::uint64_t bytes_of_further_trees(
+      const std::vector<SnapshotPtr>& snapshots) const;
   void set_snapshots(TimePoint now, Volume& volume, std::vector<SnapshotPtr> snapshots);
 
   Inventory& inventory_;
   std::map<std::string, Volume> volumes_;
+  std::map<std::string, PreviousTree> previous_;
+  std::uint64_t previous_count_ = 0;
+  TimePoint next_touch_{};
 };
 
 }  // namespace waggle::node

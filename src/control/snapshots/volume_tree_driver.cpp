@@ -6,56 +6,28 @@
 #include "base/io/selinux_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
 #include "control/publications/publication.hpp"
-#include "mirror/huggingface/file_hasher_driver.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 
 #include <fcntl.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
+#include <mutex>
 #include <system_error>
 #include <vector>
+#include "base/io/parallel_driver.hpp"
+#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::node {
 namespace {
 
 constexpr mode_t tree_directory_mode = 0555;
-constexpr mode_t tree_file_mode = 0444;
-
-mode_t mode_of(const VolumeFile& file) { return file.is_executable ? 0555 : tree_file_mode; }
-
-/// @param source  null: the file gets `text`  @return 0 or an errno
-int write_tree_file(const std::string& path, const VolumeFile& wanted,
-                    const cache::BlobFile* source, std::string_view text = {}) {
-  const Descriptor file(
-      ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, tree_file_mode));
-  if (!file.is_open() || ::fchmod(file.get(), mode_of(wanted)) != 0) return errno;
-  const ssize_t written = ::write(file.get(), text.data(), text.size());
-  if (written != std::ssize(text)) return written < 0 ? errno : ENOSPC;
-  auto offset =
-      static_cast<off_t>(source == nullptr ? 0 : source->file_offset() + wanted.offset.value_or(0));
-  const off_t end = offset + static_cast<off_t>(wanted.size);
-  while (source != nullptr && offset < end) {
-    const ssize_t count =
-        ::sendfile(file.get(), source->fd(), &offset, static_cast<std::size_t>(end - offset));
-    if (count < 0 && errno != EINTR) return errno;
-    if (count == 0) break;
-  }
-  // The copies of a publication are many, and are synced together.
-  return (source == nullptr && text.empty()) || wanted.offset || ::fdatasync(file.get()) == 0
-             ? 0
-             : errno;
-}
+/// Fewer files are not worth threads.
+constexpr std::size_t files_per_batch = 16;
 
 }  // namespace
-
-std::uint64_t VolumeTree::inode_of(const Digest& blob) const {
-  struct stat status {};
-  return ::stat(store_.blob(blob).c_str(), &status) == 0 ? status.st_ino : 0;
-}
 
 VolumeLayout VolumeTree::read_layout() const {
   using mirror::StoredListing;
@@ -89,61 +61,11 @@ VolumeLayout VolumeTree::read_layout() const {
 bool VolumeTree::set_writable(const std::string& directory, bool is_writable) const {
   mode_t mode = tree_directory_mode;
   if (directory.empty() && reader_) {
-    const bool needs_acl = *reader_ != 0 && *reader_ != ::geteuid();
+    const bool needs_acl = mirror::TreeRights{.reader = reader_}.other_reader().has_value();
     if (needs_acl && !admit_only(root_, *reader_)) return false;
     mode = needs_acl ? 0550 : 0500;
   }
   return ::chmod((root_ + "/" + directory).c_str(), is_writable ? mode | S_IWUSR : mode) == 0;
-}
-
-int VolumeTree::verify(const VolumeFile& file, const std::string& path) const {
-  struct stat status {};
-  if (::lstat(path.c_str(), &status) != 0) return errno;
-  if (!S_ISREG(status.st_mode) || static_cast<std::uint64_t>(status.st_size) != file.size)
-    return EBADMSG;
-  cache::FileStat times;
-  times.modified_ns = status.st_mtim.tv_nsec;
-  const bool is_marked = times.is_unchanged() && (status.st_mode & 0777) == mode_of(file);
-  if (is_marked && !hashes_all_ && !file.offset) return 0;
-  const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!opened.is_open()) return errno;
-  mirror::FileHasher hasher({file.path, file.size, file.digest.hex()});
-  const auto read = mirror::read_pieces(opened.get(), is_cancelled_, [&hasher](ByteView piece) {
-    hasher.update(piece);
-    return true;
-  });
-  if (!read && is_cancelled_()) return ECANCELED;
-  if (!read || !hasher.matches()) return EBADMSG;
-  if (is_marked) return 0;
-  static_cast<void>(cache::posix_file_ops().set_read_only(opened.get()));
-  if (!file.offset) return 0;
-  // Python uses a .pyc file only if its source has the time that it had at compilation.
-  const std::array<timespec, 2> marked{
-      {{0, UTIME_OMIT}, {static_cast<time_t>(file.modified_seconds), cache::FileStat::mark_ns}}};
-  ::futimens(opened.get(), marked.data());
-  if (::fchmod(opened.get(), mode_of(file)) != 0) return errno;
-  return 0;
-}
-
-int VolumeTree::place(const VolumeFile& file, const std::string& path,
-                      const cache::BlobFile* foreign) const {
-  const std::string blob = store_.blob(file.blob);
-  int number = EXDEV;
-  if (foreign != nullptr || file.size == 0) {
-    number = write_tree_file(path, file, foreign);
-  } else if (!file.offset) {
-    number = ::link(blob.c_str(), path.c_str()) == 0 ? 0 : errno;
-  }
-  if (number == ENOENT) return EBADMSG;
-  // Besides the copies: the blob is on another file system, has too many links, or belongs to
-  // another user.
-  if (number == EXDEV || number == EMLINK || number == EPERM) {
-    const auto own =
-        cache::BlobFile::open(cache::posix_file_ops(), blob, cache::BlobFile::Store::own);
-    if (!own) return own.error() == cache::CacheError::not_found ? EBADMSG : EIO;
-    number = write_tree_file(path, file, own->get());
-  }
-  return number != 0 || (file.size == 0 && !file.offset) ? number : verify(file, path);
 }
 
 void VolumeTree::note(Outcome& outcome, const VolumeFile& file, int number) {
@@ -174,7 +96,9 @@ std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>&
       return found && *found == text->second;
     }
     const auto file = files.find(name);
-    return file != files.end() && (verify(*file->second, path) == 0 || is_cancelled_());
+    if (file == files.end()) return false;
+    const int number = files_.verify(*file->second, path);
+    return number == 0 || number == ECANCELED;
   };
   std::vector<std::string> wrong;
   std::error_code error;
@@ -196,12 +120,15 @@ std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>&
   return {};
 }
 
-VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign) const {
+VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign,
+                                      const std::string& sibling) const {
   const VolumeLayout layout = read_layout();
   if (!layout.problem.empty()) return {layout.problem};
   std::set<std::string> kept;
   Outcome outcome{prune(layout, kept)};
-  if (outcome.problem.empty()) outcome = add_missing(layout, kept, foreign);
+  const VolumeFiles::Sources sources{foreign, sibling, root_ + ".copies"};
+  if (outcome.problem.empty()) outcome = add_missing(layout, kept, sources);
+  remove(sources.scratch);
   for (const std::string& directory : layout.directories) {
     if (!set_writable(directory, false) && outcome.problem.empty())
       outcome.problem =
@@ -217,9 +144,9 @@ VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>&
   return outcome;
 }
 
-VolumeTree::Outcome VolumeTree::add_missing(
-    const VolumeLayout& layout, const std::set<std::string>& kept,
-    const std::map<Digest, cache::BlobHandle>& foreign) const {
+VolumeTree::Outcome VolumeTree::add_missing(const VolumeLayout& layout,
+                                            const std::set<std::string>& kept,
+                                            const VolumeFiles::Sources& sources) const {
   const auto failure = [](const std::string& path, int number) {
     return Outcome{"cannot create " + mirror::quote_name(path) + ": " +
                    std::generic_category().message(number)};
@@ -230,7 +157,7 @@ VolumeTree::Outcome VolumeTree::add_missing(
   }
   for (const auto& [name, text] : layout.texts) {
     if (kept.contains(name)) continue;
-    if (const int number = write_tree_file(root_ + "/" + name, {}, nullptr, text))
+    if (const int number = VolumeFiles::write_text(root_ + "/" + name, text))
       return failure(name, number);
   }
   for (const auto& [name, target] : layout.links) {
@@ -238,16 +165,26 @@ VolumeTree::Outcome VolumeTree::add_missing(
       return failure(name, errno);
   }
   Outcome outcome;
+  std::mutex mutex;
+  const auto place = [&](const VolumeFile* file) {
+    const VolumeFiles::Placed placed = files_.place(*file, root_ + "/" + file->path, sources);
+    const std::lock_guard lock(mutex);
+    if (placed.error == EBADMSG) outcome.damaged.emplace(file->blob, placed.blob_inode);
+    outcome.unplanned_bytes += placed.unplanned_bytes;
+    note(outcome, *file, placed.error);
+    return placed.error == 0 || placed.error == EBADMSG;
+  };
+  std::vector<const VolumeFile*> hashed;
   for (const VolumeFile& file : layout.files) {
     if (kept.contains(file.path)) continue;
-    const auto other = foreign.find(file.blob);
-    const cache::BlobFile* source = other == foreign.end() ? nullptr : other->second.get();
-    const std::uint64_t inode = source != nullptr ? source->inode() : inode_of(file.blob);
-    const int number = place(file, root_ + "/" + file.path, source);
-    if (number == EBADMSG) outcome.damaged.emplace(file.blob, inode);
-    note(outcome, file, number);
-    if (number != 0 && number != EBADMSG) return outcome;
+    const bool is_hashed = file.offset || file.is_executable == true;
+    if (is_hashed) hashed.push_back(&file);
+    if (!is_hashed && !place(&file)) return outcome;
   }
+  all_in_parallel((hashed.size() + files_per_batch - 1) / files_per_batch, [&](std::size_t batch) {
+    const auto rest = std::span(hashed).subspan(batch * files_per_batch);
+    return std::ranges::all_of(rest.first(std::min(rest.size(), files_per_batch)), place);
+  });
   return outcome;
 }
 
@@ -262,7 +199,7 @@ VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
   for (const VolumeFile& file : layout.files) {
     if (!blobs.contains(file.blob)) continue;
     const std::string parent = std::filesystem::path(file.path).parent_path();
-    int number = place(file, staged, nullptr);
+    int number = files_.place(file, staged, {{}, "", folder}).error;
     if (selinux_label_of(root_) == container_label) set_container_label(staged);
     if (number == 0 && (!set_writable(parent, true) ||
                         ::rename(staged.c_str(), (root_ + "/" + file.path).c_str()) != 0))
@@ -272,6 +209,16 @@ VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
     note(outcome, file, number);
   }
   remove(folder);
+  return outcome;
+}
+
+VolumeTree::Outcome VolumeTree::rewrite(const std::set<Digest>& blobs) const {
+  const VolumeLayout layout = read_layout();
+  Outcome outcome{layout.problem};
+  for (const VolumeFile& file : layout.files) {
+    if (blobs.contains(file.blob))
+      note(outcome, file, files_.rewrite(file, root_ + "/" + file.path));
+  }
   return outcome;
 }
 

@@ -11,20 +11,21 @@ std::string user_problem(const ops::NodeCommand& command, const Config& config) 
   if (!command.caller.is_user) return {};
   if (command.caller.uid == ops::LocalCaller::unknown)
     return std::string(ops::LocalCaller::unknown_problem);
-  const std::string& verb = command.verb;
+  const Verb verb = command.verb;
   if (!command.nodes.empty() || !command.draft.empty())
     return "only an operator can command other nodes; run the command on each node, as with srun";
-  const bool removes = verb == "rm" || verb == "unpin";
+  const bool removes = verb == Verb::rm || verb == Verb::unpin;
   if (removes && !mirror::PublicationName::is_meant(command.what))
-    return "users can " + verb + " only their own publications";
-  if (!removes && verb != "warm" && verb != "mount" && verb != "publish")
-    return "only an operator can " + verb;
+    return "users can " + verb_name(verb) + " only their own publications";
+  if (!removes && verb != Verb::warm && verb != Verb::mount && verb != Verb::publish &&
+      verb != Verb::get)
+    return "only an operator can " + verb_name(verb);
   ops::NodeCommand allowed{.verb = verb,
                            .what = command.what,
-                           .pin = verb == "publish",
+                           .pin = verb == Verb::publish,
                            .include = command.include,
                            .exclude = command.exclude,
-                           .mount = verb == "mount" ? command.mount : "",
+                           .mount = verb == Verb::mount ? command.mount : "",
                            .layout = command.layout,
                            .replace = command.replace,
                            .offline = command.offline,
@@ -64,7 +65,8 @@ std::optional<std::uint32_t> sole_reader_of(const Volume& volume) {
 void UserUsage::add(const Snapshot& snapshot) {
   for (const auto* entries : {&snapshot.files, &snapshot.parts}) {
     for (const SnapshotEntry& entry : *entries) {
-      if (counted_.insert(entry.digest).second) bytes_ += entry.size;
+      if (entry.size > 0 && counted_.insert(entry.digest).second)
+        bytes_ += TreeSpace::of_file(entry.size);
     }
   }
 }
@@ -74,14 +76,22 @@ void UserUsage::add_pinned(const Snapshot& snapshot) {
   if (publication && publication->owner == uid_) add(snapshot);
 }
 
+void UserUsage::add_tree(const Snapshot& snapshot) {
+  const TreeSpace space = tree_space_of(snapshot);
+  bytes_ += space.own;
+  if (space.shared > 0 && copied_.insert(snapshot.files.front().digest).second)
+    bytes_ += space.shared;
+}
+
 void UserUsage::add_volumes(const VolumeTable& volumes, const std::string& replaced) {
   for (const auto& [id, volume] : volumes.all()) {
     if (volume.record.user != uid_ || (volume.is_shown && volume.record.directory == replaced))
       continue;
     ++volume_count_;
+    bytes_ += volume.unplanned_bytes;
     for (const SnapshotPtr& snapshot : volume.snapshots) {
       add(*snapshot);
-      bytes_ += copied_bytes_of(*snapshot);
+      add_tree(*snapshot);
     }
   }
 }

@@ -22,7 +22,8 @@ inline constexpr std::size_t user_volumes_max = 256;
 /// The only user beside root and waggled's who may read the volume; nullopt: everybody.
 [[nodiscard]] std::optional<std::uint32_t> sole_reader_of(const Volume& volume);
 
-/// Adds up what one user holds on this node. A blob counts once.
+/// Adds up what one user holds on this node. A blob counts once, and so do the copied files of a
+/// version.
 class UserUsage {
  public:
   explicit UserUsage(std::uint32_t uid) : uid_(uid) {}
@@ -30,6 +31,8 @@ class UserUsage {
   void add(const Snapshot& snapshot);
   /// Only if it is the user's publication.
   void add_pinned(const Snapshot& snapshot);
+  /// What a mount of it takes besides its blobs.
+  void add_tree(const Snapshot& snapshot);
   /// @param replaced  a directory whose present mount is about to end, or empty
   void add_volumes(const VolumeTable& volumes, const std::string& replaced);
   /// What the user's other jobs have reserved.
@@ -40,6 +43,7 @@ class UserUsage {
  private:
   std::uint32_t uid_;
   std::set<Digest> counted_;
+  std::set<Digest> copied_;  ///< manifests
   std::uint64_t bytes_ = 0;
   std::size_t volume_count_ = 0;
 };

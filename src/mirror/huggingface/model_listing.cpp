@@ -10,7 +10,7 @@
 namespace waggle::mirror {
 namespace {
 
-ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::string& path) {
+ModelResult<TreeFile> listed_file(const nlohmann::json& entry, const std::string& path) {
   if (!is_safe_path(path)) {
     return ModelError{"the repository has a file named " + quote_name(path) +
                       ", which is not a safe relative path; exclude it to get the others"};
@@ -24,16 +24,11 @@ ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::strin
   // In a "Xet V2" repository a large file has no `lfs`, and its oid is that of a pointer.
   const bool is_xet_only = !is_lfs && !text_in(entry, "xetHash").empty();
   const std::string hash = is_xet_only ? "" : text_in(is_lfs ? *lfs : entry, "oid");
-  return ModelFile{path, size->get<std::uint64_t>(),
-                   is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
+  return TreeFile{path, size->get<std::uint64_t>(),
+                  is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
 }
 
 }  // namespace
-
-std::optional<Digest> ModelFile::digest() const {
-  const auto parsed = Digest::parse("sha256:" + hash);
-  return parsed ? std::optional(*parsed) : std::nullopt;
-}
 
 ModelResult<std::string> parse_model_commit(std::string_view info_json) {
   std::string commit = text_in(parse_json(info_json), "sha");
@@ -70,7 +65,7 @@ ModelResult<void> ModelListing::add_page(std::string_view tree_json) {
   return {};
 }
 
-ModelResult<std::vector<ModelFile>> ModelListing::files() const {
+ModelResult<std::vector<TreeFile>> ModelListing::files() const {
   if (files_.empty() && !path_.empty())
     return ModelError{"none of the repository's files at " + quote_name(path_) +
                       " matches, or it has no such path"};
@@ -79,7 +74,7 @@ ModelResult<std::vector<ModelFile>> ModelListing::files() const {
     return ModelError{"none of the repository's " + std::to_string(listed_count_) +
                       " files matches; a pattern must match the whole path, as '*.json' does"};
   }
-  std::vector<ModelFile> files;
+  std::vector<TreeFile> files;
   for (const auto& [path, file] : files_) {
     const auto below = files_.lower_bound(path + "/");
     if (below != files_.end() && below->first.starts_with(path + "/"))

@@ -12,23 +12,12 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "mirror/trees/tree_file.hpp"
 
 namespace waggle::mirror {
 
 inline constexpr std::size_t model_files_max = 1'000'000;
 inline constexpr std::size_t model_pages_max = 100'000;
-
-struct ModelFile {
-  std::string path;        ///< is_safe_path
-  std::uint64_t size = 0;  ///< bytes
-  /// In hex: the sha256 of an LFS file, else its git sha1. Empty if the Hub hides it, as it does in
-  /// a gated repository from callers without access; a HEAD of the file then tells more.
-  std::string hash;
-  bool operator==(const ModelFile&) const = default;
-
-  /// Set for an LFS file.
-  [[nodiscard]] std::optional<Digest> digest() const;
-};
 
 /// The commit that the answer to ModelReference::info_route names.
 [[nodiscard]] ModelResult<std::string> parse_model_commit(std::string_view info_json);
@@ -43,14 +32,14 @@ class ModelListing {
   /// and beyond model_files_max and model_pages_max.
   [[nodiscard]] ModelResult<void> add_page(std::string_view tree_json);
   /// The selected files by path. Fails if there is none, or if one is also another's directory.
-  [[nodiscard]] ModelResult<std::vector<ModelFile>> files() const;
+  [[nodiscard]] ModelResult<std::vector<TreeFile>> files() const;
 
  private:
   [[nodiscard]] bool selects(const std::string& path) const;
 
   ModelFilter filter_;
   std::string path_;
-  std::map<std::string, ModelFile> files_;
+  std::map<std::string, TreeFile> files_;
   std::size_t page_count_ = 0;
   std::size_t listed_count_ = 0;
 };

@@ -27,12 +27,9 @@ ImageWalk::ImageWalk(asio::any_io_executor executor, Registries& registries, Ima
 
 template <typename T, typename Operation>
 asio::awaitable<Result<T>> ImageWalk::call(Operation operation) {
-  if (canceled_) co_return MirrorError::canceled;
   CallbackGate<T> gate(executor_);
   operation(gate.callback());
-  auto result = co_await gate.wait(std::chrono::steady_clock::now() + timeout_);
-  if (canceled_) co_return MirrorError::canceled;
-  co_return result;
+  co_return co_await gate.wait(std::chrono::steady_clock::now() + timeout_);
 }
 
 ForwardRequest ImageWalk::manifest_request(const std::string& reference) const {
@@ -76,16 +73,14 @@ asio::awaitable<Result<ImageRoot>> ImageWalk::resolve() {
 asio::awaitable<std::string> ImageWalk::walk(ImageRoot root, Visitor* visitor) {
   std::deque<ImageBlob> entries(1);
   entries.front().digest = root.digest.to_string();
-  for (std::set<std::string> seen; !entries.empty() && problem_.empty() && !canceled_;
-       entries.pop_front()) {
+  for (std::set<std::string> seen; !entries.empty() && problem_.empty(); entries.pop_front()) {
     if (!seen.insert(entries.front().digest).second) continue;
     if (seen.size() > manifests_max) co_return "the image has too many manifests";
     const auto document = co_await read_entry(entries.front(), root, visitor);
-    if (!document || canceled_) break;
+    if (!document) break;
     entries.insert(entries.end(), document->manifests.begin(), document->manifests.end());
     for (const ImageBlob& blob : document->blobs) report_blob(blob, *visitor);
   }
-  if (canceled_) problem_.clear();
   co_return std::exchange(problem_, std::string());
 }
 
@@ -117,7 +112,6 @@ asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_entry(ImageBlob en
     text = MirrorError::unavailable;
   }
   if (!document) {
-    if (canceled_) co_return std::nullopt;
     note_problem("manifest " + entry.digest + ": " +
                  (text ? "neither a manifest nor an index"
                        : explain_error(text.error(), OciSubject::manifest,

@@ -42,7 +42,7 @@ class ImageWalk {
     virtual void note_not_cached(const std::string& digest) = 0;
   };
 
-  /// @param registries  must stay alive until cancel() or the destructor
+  /// @param registries  must outlive the object
   /// @param timeout     for each tag lookup or forwarded request
   ImageWalk(boost::asio::any_io_executor executor, Registries& registries, ImageName image,
             Duration timeout);
@@ -56,10 +56,8 @@ class ImageWalk {
   boost::asio::awaitable<Result<ImageRoot>> resolve();
   /// Reads, breadth first, the manifests that this machine needs and reports their blobs.
   /// @param visitor  must outlive the coroutine
-  /// @return         the first problem, as text for the user; empty on success or after cancel()
+  /// @return         the first problem, as text for the user; empty on success
   boost::asio::awaitable<std::string> walk(ImageRoot root, Visitor* visitor);
-  /// Running coroutines end at their next step and use `registries` no more.
-  void cancel() { canceled_ = true; }
 
  private:
   template <typename T, typename Operation>
@@ -67,7 +65,7 @@ class ImageWalk {
   [[nodiscard]] ForwardRequest manifest_request(const std::string& reference) const;
   /// Fails unless the registry delivers the manifest to the caller.
   boost::asio::awaitable<Result<ImageRoot>> resolve_as_caller(std::string reference);
-  /// One manifest or index; nullopt after a problem or cancel().
+  /// One manifest or index; nullopt after a problem.
   boost::asio::awaitable<std::optional<ImageDocument>> read_entry(ImageBlob entry, ImageRoot root,
                                                                   Visitor* visitor);
   boost::asio::awaitable<std::optional<ImageDocument>> read_signed(std::string reference);
@@ -81,7 +79,6 @@ class ImageWalk {
   Duration timeout_;
   std::optional<std::string> caller_;
   std::string problem_;
-  bool canceled_ = false;
 };
 
 }  // namespace waggle::mirror

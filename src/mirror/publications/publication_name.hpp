@@ -8,8 +8,8 @@
 
 namespace waggle::mirror {
 
-/// `waggle get` copies from a volume whose directory's last part begins so. Nothing is mounted
-/// there, and waggled hashes all files of such a volume.
+/// The `waggle get` of 0.4.0 copies from a volume whose directory's last part begins so. Nothing is
+/// mounted there, and waggled hashes all files of such a volume.
 inline constexpr std::string_view copied_volume_prefix = ".waggle-get-";
 
 struct PublicationName {

@@ -63,6 +63,24 @@ std::size_t TreeManifest::file_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(entries, &TreeEntry::is_file));
 }
 
+std::vector<TreeFile> TreeManifest::entries_without_bytes() const {
+  std::vector<TreeFile> found;
+  for (const TreeEntry& entry : entries) {
+    if (entry.size == 0) found.push_back(entry.to_file());
+  }
+  return found;
+}
+
+std::vector<std::vector<PlacedFile>> TreeManifest::files_by_blob() const {
+  std::vector<std::vector<PlacedFile>> files(blobs.size());
+  for (const TreeEntry& entry : entries) {
+    if (entry.size == 0) continue;
+    const bool is_whole = blobs.at(entry.blob).whole == content::Piece{entry.digest, entry.size};
+    files[entry.blob].push_back({entry.to_file(), entry.offset, is_whole});
+  }
+  return files;
+}
+
 const TreeEntry* TreeManifest::find(std::string_view path) const {
   const auto found = std::ranges::lower_bound(entries, path, {}, &TreeEntry::path);
   return found != entries.end() && found->path == path ? &*found : nullptr;

@@ -11,12 +11,12 @@
 #include <optional>
 #include <string>
 #include <vector>
+#include "mirror/trees/tree_file.hpp"
 
 namespace waggle::mirror {
 
 struct TreeEntry {
-  /// The numbers are stored.
-  enum class Kind : std::uint8_t { file, executable, directory, link };
+  using Kind = TreeFile::Kind;
 
   std::string path;
   Kind kind = Kind::file;
@@ -30,6 +30,9 @@ struct TreeEntry {
   bool operator==(const TreeEntry&) const = default;
 
   [[nodiscard]] bool is_file() const { return kind <= Kind::executable; }
+  [[nodiscard]] TreeFile to_file() const {
+    return {path, size, digest.hex(), kind, target, modified_seconds};
+  }
 };
 
 /// A large file, or a bundle of small ones.
@@ -57,11 +60,16 @@ struct TreeManifest {
   [[nodiscard]] Digest version() const;
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] std::size_t file_count() const;
-  /// True if a mount cannot link the file to its blob, which has another mode or further bytes.
+  /// True if a mount cannot link the file to its blob, which has further bytes or another time.
+  /// Python uses a .pyc file only if its source has the time that it had at compilation.
   [[nodiscard]] bool is_copied(const TreeEntry& entry) const {
-    return entry.size <= small_bytes_max || entry.kind == TreeEntry::Kind::executable ||
+    return entry.size <= small_bytes_max || entry.path.ends_with(".py") ||
            blobs.at(entry.blob).whole.digest != entry.digest;
   }
+  /// The directories, links and empty files.
+  [[nodiscard]] std::vector<TreeFile> entries_without_bytes() const;
+  /// The other entries, by the index of their blob.
+  [[nodiscard]] std::vector<std::vector<PlacedFile>> files_by_blob() const;
   /// Null if there is none.
   [[nodiscard]] const TreeEntry* find(std::string_view path) const;
   /// The entries that match, with their directories and blobs.

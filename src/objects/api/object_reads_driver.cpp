@@ -417,11 +417,11 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
   co_return open_stored(shared_, table_, name, stored);
 }
 
-asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
+asio::awaitable<Opened> ObjectReads::open_url(std::string url,
+                                              std::optional<RangeSpec> first_byte) {
   auto source = shared_.counted(url_sources_(url));
-  const std::optional<RangeSpec> whole = RangeSpec{};
   std::string shown = source->label.name;
-  co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown),
+  co_return co_await open_source(&shared_, std::move(source), first_byte, std::move(shown),
                                  ReadPurpose::client, std::string());
 }
 
@@ -430,6 +430,31 @@ std::shared_ptr<const ObjectSource> ObjectReads::source_of(const ObjectName& nam
   if (!url.empty()) return shared_.counted(url_sources_(url));
   const auto store = stores_.find(name.bucket);
   return store == stores_.end() ? nullptr : store_source(shared_, *store->second, {name.key});
+}
+
+std::vector<content::Piece> ObjectReads::known_pieces(const ObjectName& name,
+                                                      const std::string& url,
+                                                      const ObjectVersion& version,
+                                                      const content::SharedLookups& lookups) const {
+  std::vector<content::Piece> pieces;
+  const auto source = source_of(name, url);
+  if (!source) {
+    const auto stored = table_.find(name.bucket, name.key);
+    return stored ? stored->pieces : pieces;
+  }
+  const std::string tag = version.tag();
+  for (std::uint64_t index = 0; index * segment_bytes < version.size; ++index) {
+    const auto named = SegmentRecord::last(lookups, segment_name(source->identity, index));
+    if (named && named->version_tag == tag) pieces.push_back(named->piece);
+  }
+  return pieces;
+}
+
+std::string ObjectReads::local_name_of(const content::Place& place) const {
+  for (const auto& [name, store] : stores_) {
+    if (store_place(store->config()) == place) return "s3://" + name + "/";
+  }
+  return place.name;
 }
 
 std::unique_ptr<content::BlobReader> ObjectReads::read_pieces(

@@ -22,6 +22,8 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include "content/segments/object_version.hpp"
+#include "content/shared_lookups.hpp"
 
 namespace waggle::mirror {
 class ObjectRecords;
@@ -74,7 +76,13 @@ class ObjectReads {
       ReadPurpose purpose = ReadPurpose::client, std::string listed_etag = {});
   /// The same for an http(s) URL. Fails with the code NotShareable if the server tells no size or
   /// no strong ETag, or ignores ranges.
-  boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
+  boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(
+      std::string url, std::optional<RangeSpec> first_byte);
+  /// The blobs of this version that the cluster has names for. Does no I/O. @param url  as for
+  /// source_of()
+  [[nodiscard]] std::vector<content::Piece> known_pieces(
+      const ObjectName& name, const std::string& url, const ObjectVersion& version,
+      const content::SharedLookups& lookups) const;
   /// Null in a local bucket. @param url  if it is not empty, it counts instead of the name
   [[nodiscard]] std::shared_ptr<const ObjectSource> source_of(const ObjectName& name,
                                                               const std::string& url) const;
@@ -91,6 +99,8 @@ class ObjectReads {
   /// ObjectSource::identity of an object in a backed bucket; empty for other buckets.
   [[nodiscard]] std::string identity_of(const ObjectName& name) const;
 
+  /// The place's name, with the name that its bucket has on this node.
+  [[nodiscard]] std::string local_name_of(const content::Place& place) const;
   /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);

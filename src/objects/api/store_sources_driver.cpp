@@ -60,6 +60,10 @@ Digest source_name(const StoreConfig& store, const StoreTarget& target) {
   return sha256_of(as_bytes(object_question(store, target)));
 }
 
+content::Place store_place(const StoreConfig& store) {
+  return content::Place::of(content::Protocol::object, store.endpoint, "s3://" + store.bucket);
+}
+
 std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, BackingStore& store,
                                                  const StoreTarget& target, ReadPurpose purpose) {
   const StoreConfig& config = store.config();
@@ -71,9 +75,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   source.revalidate = is_always_asked ? Duration::zero() : config.revalidate;
   source.stale_if_error = config.stale_if_error;
   source.label.name = display_name({config.name, target.key});
-  source.supply = {
-      content::Place::of(content::Protocol::object, config.endpoint, "s3://" + config.bucket),
-      content::Credential::node};
+  source.supply = {store_place(config), content::Credential::node};
   if (const auto url = Url::parse(config.endpoint)) source.server = url->origin.to_string();
   source.subject = content::Subject::of_object(config.bucket, target.key);
   source.is_s3 = true;

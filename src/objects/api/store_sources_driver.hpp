@@ -44,5 +44,6 @@ enum class ReadPurpose : std::uint8_t {
 [[nodiscard]] std::shared_ptr<const ObjectSource> store_source(
     const SharedObjects& shared, BackingStore& store, const StoreTarget& target,
     ReadPurpose purpose = ReadPurpose::client);
+[[nodiscard]] content::Place store_place(const StoreConfig& store);
 
 }  // namespace waggle::mirror::s3

@@ -18,7 +18,7 @@ unit_programs += {'mirror': {'sources': files(
 ), 'dependencies': [handlers_dep]}}
 unit_programs += {'mirror_driver': {'sources': files(
   'access_driver_test.cpp',
-  'huggingface/snapshot_directory_driver_test.cpp',
+  'trees/tree_writer_driver_test.cpp',
   'oci/image_walk_driver_test.cpp',
   'oci/oci_driver_test.cpp',
   'oci/oci_origin_driver_test.cpp',

@@ -265,7 +265,7 @@ TEST_SUITE("ops/metrics") {
     }
     CHECK(source.commanded == NodeCommand{});
     CHECK(handle_api(request, source).body == "{\"id\":\"00000000000000ab\"}\n");
-    NodeCommand expected{"warm", "hf:a/b", false, "", {"*.json", "*.bin"}, {}, "n*,zone=a"};
+    NodeCommand expected{Verb::warm, "hf:a/b", false, "", {"*.json", "*.bin"}, {}, "n*,zone=a"};
     expected.caller = ApiRequest().caller;
     CHECK(source.commanded == expected);
     CHECK(source.token == "Bearer t");

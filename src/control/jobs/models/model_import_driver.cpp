@@ -28,7 +28,7 @@ boost::asio::awaitable<std::string> ModelImport::check() {
 
 boost::asio::awaitable<std::vector<std::string>> ModelImport::find(mirror::ModelReference model,
                                                                    std::string commit,
-                                                                   mirror::ModelFile file) {
+                                                                   mirror::TreeFile file) {
   const std::filesystem::path root = directory_;
   const auto paths = std::make_shared<std::vector<std::string>>(1, root / file.path);
   const std::string name = model.cache_folder();
@@ -53,24 +53,22 @@ boost::asio::awaitable<std::vector<std::string>> ModelImport::find(mirror::Model
   co_return *paths;
 }
 
-boost::asio::awaitable<void> ModelImport::copy(std::string path, std::uint64_t size,
-                                               WholeBlob* blob,
-                                               std::function<bool(std::uint64_t)> goes_on) {
+JobStep ModelImport::read(std::string path, std::uint64_t size, JobBlobs::Sink sink) {
   const auto block = std::make_shared<Bytes>();
-  const std::function<bool()> read = [block, path, file = std::make_shared<Descriptor>()] {
+  const std::function<bool()> fill = [block, path, file = std::make_shared<Descriptor>()] {
     if (!file->is_open())
       *file = Descriptor(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     const ssize_t count = ::read(file->get(), block->data(), block->size());
     block->resize(static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
     return count > 0;
   };
-  for (bool is_fine = true; is_fine && size > 0; size -= block->size()) {
+  for (; size > 0; size -= block->size()) {
     block->resize(std::min<std::uint64_t>(size, limits::MiB));
-    is_fine = co_await run_blocking(thread_.get_executor(), read);
-    if (!is_fine || !goes_on(block->size())) break;
-    const content::BodyPart part = content::BodyPart::of(*block);
-    is_fine = co_await blob->append(part);
+    const bool is_read = co_await run_blocking(thread_.get_executor(), fill);
+    if (!is_read) co_return "it cannot be read";
+    if (auto trouble = co_await sink(content::BodyPart::of(*block))) co_return trouble;
   }
+  co_return std::nullopt;
 }
 
 }  // namespace waggle::node

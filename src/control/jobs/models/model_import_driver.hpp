@@ -1,7 +1,6 @@
 // `waggle warm --from`: takes a model's files from a plain directory or a Hugging Face cache.
 #pragma once
 
-#include "control/jobs/whole_blob_driver.hpp"
 #include "mirror/huggingface/model_listing.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -9,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <vector>
+#include "control/jobs/engine/job_blobs_driver.hpp"
 
 namespace waggle::node {
 
@@ -22,10 +22,9 @@ class ModelImport {
   /// The distinct files of the right size that may be this one.
   [[nodiscard]] boost::asio::awaitable<std::vector<std::string>> find(mirror::ModelReference model,
                                                                       std::string commit,
-                                                                      mirror::ModelFile file);
-  /// Writes up to `size` bytes, unverified. @param goes_on  is told the size of each block
-  boost::asio::awaitable<void> copy(std::string path, std::uint64_t size, WholeBlob* blob,
-                                    std::function<bool(std::uint64_t)> goes_on);
+                                                                      mirror::TreeFile file);
+  /// Hands the first `size` bytes to the sink, unverified.
+  [[nodiscard]] JobStep read(std::string path, std::uint64_t size, JobBlobs::Sink sink);
 
  private:
   std::string directory_;

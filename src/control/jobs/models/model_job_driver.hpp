@@ -5,7 +5,6 @@
 #include "cache/io/store_driver.hpp"
 #include "content/blob_writer.hpp"
 #include "control/jobs/job_driver.hpp"
-#include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "mirror/huggingface/model_listing.hpp"
 
@@ -14,29 +13,26 @@
 #include <set>
 #include <string>
 #include <vector>
+#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
-
-class LocalBlobs;
 
 struct ModelJobDeps {
   JobDeps job;
   mirror::HubClient& hub;
-  LocalBlobs& local;
-  content::BlobWriters& writers;
 };
 
 struct ModelRequest {
   mirror::ModelReference model;
   mirror::HubCaller caller;
   WarmOptions options;
-  std::vector<mirror::ModelReference> with{};  ///< further repositories of the mount
-  std::string from{};                          ///< see ModelImport
+  bool is_further = false;  ///< it is named by --with
+  std::string from{};       ///< see ModelImport
 };
 
 struct ListedModel {
-  mirror::StoredListing listing;         ///< the commit and all its entries
-  std::vector<mirror::ModelFile> files;  ///< the selected ones
+  mirror::StoredListing listing;        ///< the commit and all its entries
+  std::vector<mirror::TreeFile> files;  ///< the selected ones
   /// The Hub's answers that the list was read from, as the cluster stores them.
   std::map<Digest, mirror::SharedText> documents;
   bool is_last_known = false;  ///< the Hub has not confirmed the commit
@@ -69,8 +65,8 @@ struct ListedModel {
 
 /// A pin covers the files, the documents and the stored listing. It replaces the pins of the same
 /// name at other commits.
-[[nodiscard]] std::shared_ptr<CacheJob> make_model_warm(const ModelJobDeps& deps,
-                                                        ModelRequest request,
-                                                        std::shared_ptr<JobProgress> progress);
+[[nodiscard]] std::unique_ptr<JobSource> make_model_source(const JobContext& job,
+                                                           mirror::HubClient& hub,
+                                                           ModelRequest request);
 
 }  // namespace waggle::node

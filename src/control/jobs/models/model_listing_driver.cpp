@@ -28,11 +28,10 @@ asio::awaitable<bool> wait_for_stored_listing(const ModelJobDeps* deps,
   const bool is_alone = core.distributor().gossip().registrar_candidates().size() <= 1;
   const TimePoint deadline =
       std::min(core.now() + stored_listing_wait_max, TimePoint(listings_arrive_within));
-  while (deps->hub.listings().find(request->model.info_route(), request->caller).empty()) {
-    if (is_alone || core.now() >= deadline) co_return false;
-    co_await sleep_for(std::chrono::milliseconds(20));
-  }
-  co_return true;
+  const auto has_arrived = [&] {
+    return !deps->hub.listings().find(request->model.info_route(), request->caller).empty();
+  };
+  co_return co_await core.waits().until(has_arrived, is_alone ? Duration() : deadline - core.now());
 }
 
 asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
@@ -99,7 +98,7 @@ asio::awaitable<void> find_git_files(const ModelJobDeps* deps, const ListedModel
                                      std::set<Digest>* blobs) {
   std::set<std::string> hashes;
   std::set<std::uint64_t> sizes;
-  for (const mirror::ModelFile& file : listed->files) {
+  for (const mirror::TreeFile& file : listed->files) {
     if (file.digest() || file.size > mirror::hub_git_file_bytes_max) continue;
     hashes.insert(file.hash);
     sizes.insert(file.size);
@@ -121,9 +120,8 @@ asio::awaitable<void> find_git_files(const ModelJobDeps* deps, const ListedModel
 
 asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps, const ModelRequest* request,
                                            ListedModel* listed) {
-  const TimePoint deadline = steady_now() + model_index_wait_max;
-  while (!deps->job.store.ready() && steady_now() < deadline)
-    co_await sleep_for(std::chrono::milliseconds(50));
+  const auto is_ready = [deps] { return deps->job.store.ready(); };
+  co_await deps->job.core.waits().until(is_ready, model_index_wait_max);
   const auto info =
       co_await read_model_document(deps, request, request->model.info_route(), listed);
   if (!info) co_return info.error().message;
@@ -164,7 +162,7 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
   if (problem.empty()) problem = co_await list_model_files(&deps, &request, &listed);
   if (!problem.empty()) co_return problem;
   *commit = listed.listing.commit;
-  for (const mirror::ModelFile& file : listed.files) {
+  for (const mirror::TreeFile& file : listed.files) {
     if (file.hash.empty())
       co_return "the Hub names this model's files only for a token with access";
     if (const auto digest = file.digest()) blobs->insert(*digest);
@@ -174,9 +172,8 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
   for (const auto& document : listed.documents) {
     // The listing may have stored it just now, and a download under way cannot be deleted.
     co_await mirror::store_small_blob(&deps.job.store, owner, document.second, document.first);
-    const TimePoint deadline = steady_now() + warm_stall_time_max;
-    while (catalog.is_being_downloaded(document.first) && steady_now() < deadline)
-      co_await sleep_for(std::chrono::milliseconds(10));
+    const auto is_stored = [&] { return !catalog.is_being_downloaded(document.first); };
+    co_await deps.job.core.waits().until(is_stored, warm_stall_time_max);
     blobs->insert(document.first);
   }
   co_await find_git_files(&deps, &listed, blobs);

@@ -19,7 +19,7 @@ std::optional<content::Piece> ObjectFiles::take(const std::string& hash, std::ui
   if (found == earlier_.end() || found->second.size != size ||
       deps_.storage_of(found->second.digest) != BlobStorage::complete)
     return std::nullopt;
-  builder_.hold(found->second.digest);
+  core_.hold(found->second.digest);
   return found->second;
 }
 

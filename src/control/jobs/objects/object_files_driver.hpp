@@ -3,13 +3,13 @@
 #pragma once
 
 #include "content/segments/object_source_driver.hpp"
-#include "control/jobs/snapshot_builder_driver.hpp"
 #include "node/store/cached_segments_driver.hpp"
 
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
+#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 
@@ -18,8 +18,8 @@ class ObjectFiles {
   using Pieces = std::vector<content::Piece>;
 
   /// All must outlive the object.
-  ObjectFiles(const JobDeps& deps, SnapshotBuilder& builder, CachedSegments& copies)
-      : deps_(deps), builder_(builder), copies_(copies) {}
+  ObjectFiles(const JobDeps& deps, JobCore& core, CachedSegments& copies)
+      : deps_(deps), core_(core), copies_(copies) {}
 
   /// Learns the files of the snapshots whose names begin with this.
   void find_earlier(const std::string& prefix);
@@ -35,7 +35,7 @@ class ObjectFiles {
 
  private:
   const JobDeps& deps_;
-  SnapshotBuilder& builder_;
+  JobCore& core_;
   CachedSegments& copies_;
   std::map<std::string, content::Piece> earlier_;
 };

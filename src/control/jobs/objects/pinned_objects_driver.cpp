@@ -20,8 +20,7 @@ bool PinnedObjects::is_whole() const {
   });
 }
 
-boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot,
-                                                  SnapshotBuilder* builder) const {
+boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot, JobBlobs* blobs) const {
   Snapshot list{pin_, snapshot->version};
   for (const auto& [key, object] : objects_) {
     list.files.push_back({key, object.size, Digest(), object.etag});
@@ -31,9 +30,9 @@ boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot,
   const auto text = std::make_shared<const std::string>(list.encode());
   const Digest digest = sha256_of(as_bytes(*text));
   const mirror::BlobOwner owner{content::Protocol::object, pin_.name, supply_};
-  bool is_stored = false;
   if (is_whole() && text->size() <= bytes_max)
-    is_stored = co_await builder->keep_small_blob(owner, digest, text);
+    static_cast<void>(co_await blobs->keep_small(owner, digest, text));
+  const bool is_stored = deps_.is_here(digest);
   // Without a list, the name must not go on standing for an earlier pin.
   snapshot->names[name()] = {digest, is_stored ? text->size() : 0, ""};
   if (is_stored) snapshot->parts.push_back({Snapshot::list_path, text->size(), digest});

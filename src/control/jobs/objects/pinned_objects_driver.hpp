@@ -3,11 +3,11 @@
 #pragma once
 
 #include "content/blob_writer.hpp"
-#include "control/jobs/snapshot_builder_driver.hpp"
 
 #include <map>
 #include <string>
 #include <vector>
+#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 
@@ -28,7 +28,7 @@ class PinnedObjects {
 
   void add(const std::string& key, Object object) { objects_[key] = std::move(object); }
   /// Makes the list a part of the snapshot, unless an object lacks pieces or the cache is full.
-  boost::asio::awaitable<void> store(Snapshot* snapshot, SnapshotBuilder* builder) const;
+  boost::asio::awaitable<void> store(Snapshot* snapshot, JobBlobs* blobs) const;
   /// Takes the list of the cluster's latest pin. @return its version; empty if there is none
   boost::asio::awaitable<std::string> load();
 

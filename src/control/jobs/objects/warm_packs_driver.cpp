@@ -2,7 +2,6 @@
 #include "control/jobs/objects/warm_packs_driver.hpp"
 
 #include "control/snapshots/snapshots_driver.hpp"
-#include "node/core_loop_driver.hpp"
 
 #include <algorithm>
 
@@ -17,9 +16,9 @@ bool fits_record(const mirror::SelectedObject& object) {
 
 void WarmPacks::plan(const cache::ImagePin& pin, const std::vector<mirror::SelectedObject>& objects,
                      bool has_packs) {
-  const WarmOptions& options = deps_.builder.options();
-  is_pinning_ = options.pin || deps_.job.snapshots.newest([&](const Snapshot& other) {
-    return other.pin == pin && deps_.job.snapshots.state_of(other).is_pinned;
+  const WarmOptions& options = job_.options;
+  is_pinning_ = options.pin || job_.deps.snapshots.newest([&](const Snapshot& other) {
+    return other.pin == pin && job_.deps.snapshots.state_of(other).is_pinned;
   });
   on_descriptions_ = listener(&WarmPacks::add_descriptions);
   if (is_pinning_ || options.mount || !has_packs ||
@@ -28,9 +27,6 @@ void WarmPacks::plan(const cache::ImagePin& pin, const std::vector<mirror::Selec
   on_objects_ = listener(&WarmPacks::add_objects);
   for (const mirror::SelectedObject& object : objects)
     small_bytes_ += fits_record(object) ? object.size : 0;
-  const cache::Catalog& catalog = deps_.job.core.inventory().catalog();
-  if (options.needs_cache() && small_bytes_ > catalog.quota_bytes())
-    deps_.progress.fail({}, full_cache_problem(catalog, small_bytes_));
 }
 
 bool WarmPacks::takes(const mirror::SelectedObject& object) const {
@@ -38,12 +34,12 @@ bool WarmPacks::takes(const mirror::SelectedObject& object) const {
 }
 
 boost::asio::awaitable<bool> WarmPacks::keep_object(const mirror::SourcedVersion& object) {
-  return deps_.records.keep_for_job(object, Contents::whole_object, on_objects_);
+  return records_.keep_for_job(object, Contents::whole_object, on_objects_);
 }
 
 boost::asio::awaitable<bool> WarmPacks::keep_description(const mirror::SourcedVersion& object) {
   const Contents contents = is_pinning_ ? Contents::pinned_description : Contents::anything;
-  return deps_.records.keep_for_job(object, contents, on_descriptions_);
+  return records_.keep_for_job(object, contents, on_descriptions_);
 }
 
 content::PackListener WarmPacks::listener(void (WarmPacks::*add)(const Result<content::Piece>&)) {
@@ -54,14 +50,15 @@ content::PackListener WarmPacks::listener(void (WarmPacks::*add)(const Result<co
 }
 
 void WarmPacks::add_objects(const Result<content::Piece>& pack) {
-  if (!pack) return deps_.progress.fail({}, deps_.job.why_not_kept(small_bytes_));
-  deps_.builder.hold(pack->digest);
+  if (!pack && job_.core.keeps_blobs()) job_.core.fail(job_.deps.why_not_kept(small_bytes_));
+  if (!pack) return;
+  job_.core.hold(pack->digest);
   packs_[pack->digest] = pack->size;
 }
 
 // Without its description an object costs a HEAD, which is no reason to fail.
 void WarmPacks::add_descriptions(const Result<content::Piece>& pack) {
-  if (pack) deps_.builder.hold(pack->digest);
+  if (pack) job_.core.hold(pack->digest);
 }
 
 }  // namespace waggle::node

@@ -3,33 +3,25 @@
 #pragma once
 
 #include "content/segments/object_records_driver.hpp"
-#include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/object_reference.hpp"
 
 #include <map>
 #include <memory>
 #include <vector>
+#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 
-/// It holds them until the builder finishes. Once it is destroyed, it uses none of its
-/// dependencies.
+/// The job holds them.
 class WarmPacks : public std::enable_shared_from_this<WarmPacks> {
  public:
   /// So many small objects may be files. Those have the same digest on every node, so `who-has`
   /// finds all holders, and `rm` frees their space at once.
   static constexpr std::ptrdiff_t small_files_max = 1000;
 
-  /// All must outlive the object.
-  struct Deps {
-    const JobDeps& job;
-    SnapshotBuilder& builder;
-    JobProgress& progress;
-    mirror::ObjectRecords& records;
-  };
-
-  explicit WarmPacks(const Deps& deps) : deps_(deps) {}
-  /// Call it first. Fails the job if the small objects cannot fit.
+  /// Both must outlive the object.
+  WarmPacks(const JobContext& job, mirror::ObjectRecords& records) : job_(job), records_(records) {}
+  /// Call it first.
   /// @param has_packs  see ObjectReads::has_packs()
   void plan(const cache::ImagePin& pin, const std::vector<mirror::SelectedObject>& objects,
             bool has_packs);
@@ -53,7 +45,8 @@ class WarmPacks : public std::enable_shared_from_this<WarmPacks> {
   void add_objects(const Result<content::Piece>& pack);
   void add_descriptions(const Result<content::Piece>& pack);
 
-  Deps deps_;
+  const JobContext& job_;
+  mirror::ObjectRecords& records_;
   content::PackListener on_objects_;  ///< set if small objects go into packs
   content::PackListener on_descriptions_;
   std::map<Digest, std::uint64_t> packs_;

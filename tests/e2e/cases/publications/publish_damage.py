@@ -20,13 +20,15 @@ def flip_bit(path, offset):
     os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
-def decay(node, content):
+def decay(node, content, keeps_time=True):
     """In every blob that has these bytes."""
     blobs = pathlib.Path(node.config["node"]["data_dir"]).glob("blobs/*/*/*")
     places = [(path, offset) for path in blobs if (offset := path.read_bytes().find(content)) >= 0]
     expect(places, f"{node.name} has no such blob")
     for path, offset in places:
         flip_bit(path, offset + len(content) // 2)
+        if not keeps_time:
+            os.utime(path)
 
 
 def write_source(context):
@@ -77,7 +79,7 @@ def _(context):
     decay(node, files["weights.bin"])
     problem = run(node, "get", NAME, "-o", copy, status=1).stderr
     expect("damaged" in problem and "publish it again" in problem, problem)
-    expect_equal((os.listdir(copy), volumes(node)), ([], []), "the files and the volumes")
+    expect_equal((set(os.listdir(copy)) - {".waggle-partial"}, volumes(node)), (set(), []), "the files and the volumes")
     run(node, "publish", source, NAME)
     run(node, "get", NAME, "-o", copy)
     expect_equal(describe_tree(copy), describe_tree(source), "the copy")

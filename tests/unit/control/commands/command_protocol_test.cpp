@@ -76,7 +76,7 @@ struct CommandLink {
   const Identity origin = Identity::generate(random);
   const Identity other = Identity::generate(random);
   const NodeId target = Identity::generate(random).node_id();
-  const ops::NodeCommand warm{"warm", "hf:a/b", true, "/models/b", {"*.json"}, {"x/"}};
+  const ops::NodeCommand warm{Verb::warm, "hf:a/b", true, "/models/b", {"*.json"}, {"x/"}};
   TimePoint now{1h};
   std::uint64_t id = 0;
   std::optional<CommandSender> sender;

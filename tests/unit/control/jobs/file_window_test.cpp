@@ -1,5 +1,5 @@
 // Files of 25 bytes pass through a cache of 100.
-#include "control/jobs/models/file_window.hpp"
+#include "control/jobs/engine/file_window.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,16 +11,20 @@ TEST_SUITE("control/file_window") {
     std::vector<std::uint64_t> others{0};
     const TimePoint start{};
     node::FileWindow window(start, 100, [&others] { return others; });
-    for (int file = 0; file < 3; ++file) window.close(window.open(start, 25, Digest()).value_or(9));
+    for (std::size_t file = 0; file < 3; ++file) {
+      REQUIRE(window.open(start, 25));
+      window.close(file);
+    }
     CHECK(window.take_position() == 75);
-    CHECK_FALSE(window.open(start + 5s, 25, {}));
-    CHECK_FALSE(window.open(start + 19s, 25, {}));
-    CHECK(window.take_released().empty());
+    CHECK_FALSE(window.open(start + 5s, 25));
+    CHECK_FALSE(window.open(start + 19s, 25));
+    CHECK(window.released_count() == 0);
+    CHECK(window.poll_timeout() == start + 20s);
     SUBCASE("it moves on") {
       others = {25};
-      CHECK(window.open(start + 19500ms, 25, {}) == 3);
+      CHECK(window.open(start + 19500ms, 25));
     }
-    SUBCASE("it is stuck") { CHECK(window.open(start + 20s, 25, {}) == 3); }
-    CHECK(window.take_released().size() == 1);
+    SUBCASE("it is stuck") { CHECK(window.open(start + 20s, 25)); }
+    CHECK(window.released_count() == 1);
   }
 }

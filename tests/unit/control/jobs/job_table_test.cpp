@@ -15,7 +15,7 @@ using node::JobTable;
 namespace {
 
 ops::NodeCommand pod_mount(std::uint64_t version, std::uint64_t pod) {
-  return {.verb = "mount",
+  return {.verb = Verb::mount,
           .what = std::to_string(version),
           .mount = "/" + std::to_string(pod),
           .as_caller = true};
@@ -122,8 +122,8 @@ TEST_SUITE("control/job_table") {
 
   TEST_CASE("an earlier job may not set another version than a later one has") {
     JobTable table;
-    const JobId earlier = table.add({}, {"warm", "a"}, "").value_or(0);
-    const JobId later = table.add({}, {"warm", "a"}, "").value_or(0);
+    const JobId earlier = table.add({}, {Verb::warm, "a"}, "").value_or(0);
+    const JobId later = table.add({}, {Verb::warm, "a"}, "").value_or(0);
     CHECK(table.may_set(later, "a", "2"));
     table.all().at(later).progress->end({});
     CHECK_FALSE(table.may_set(earlier, "a", "1"));
@@ -135,7 +135,7 @@ TEST_SUITE("control/job_table") {
     JobTable table;
     const TimePoint now{};
     const JobId mount = table.add(now, pod_mount(1, 0), "").value_or(0);
-    const JobId warm = table.add(now, {"warm", "hf:a/b"}, "").value_or(0);
+    const JobId warm = table.add(now, {Verb::warm, "hf:a/b"}, "").value_or(0);
     REQUIRE(table.join(now, pod_mount(1, 0), "") == mount);
     table.polled(now + 4min, mount);
     CHECK(table.abandoned(now + 8min).empty());

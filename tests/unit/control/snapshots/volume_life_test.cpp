@@ -1,6 +1,6 @@
-// Seeded histories of the cores behind mounts: JobTable, VolumeTable, PinTable, LocalVersions and
-// Inventory. The test plays their drivers, the origins and the kernel, and keeps its own model of
-// what must hold.
+// Seeded histories of the cores behind mounts: JobCore, JobTable, VolumeTable, PinTable,
+// LocalVersions and Inventory. The test plays their drivers, the origins and the kernel, and keeps
+// its own model of what must hold.
 #include "base/prng.hpp"
 #include "control/jobs/job_table.hpp"
 #include "control/publications/local_versions.hpp"
@@ -10,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include "control/jobs/engine/job_core.hpp"
 
 using namespace std::chrono_literals;
 using namespace waggle;
@@ -73,9 +74,17 @@ struct LifeDaemon {
   struct Work {
     SnapshotPtr snapshot;
     bool is_admitted = false;
+    std::unique_ptr<JobCore> core;
+    std::set<std::size_t> running;
+    std::array<int, 3> attempt_counts{};
   };
   explicit LifeDaemon(LifeDisk& disk)
-      : inventory({life_quota}, NodeId(), IdKey::for_cluster("test"), disk) {}
+      : inventory({life_quota}, NodeId(), IdKey::for_cluster("test"), disk) {
+    inventory.on_blob_changed([this](const Digest& blob) {
+      for (auto& [id, job] : work) job.core->blob_changed(blob);
+      volumes.blob_changed(blob);
+    });
+  }
 
   Inventory inventory;
   VolumeTable volumes{inventory};
@@ -100,17 +109,22 @@ class VolumeLife {
     const std::string directory = "/" + std::to_string(prng_.below(3));
     const std::uint64_t choice = prng_.below(40);
     if (choice < 8)
-      start({.verb = "mount", .what = name, .mount = directory, .replace = choice < 6});
+      start({.verb = Verb::mount, .what = name, .mount = directory, .replace = choice < 6});
     const bool is_publication = name.starts_with("waggle:");
     if (choice / 3 == 3)
-      start({.verb = "warm", .what = name, .pin = choice > 9 && !is_publication});
+      start({.verb = Verb::warm, .what = name, .pin = choice > 9 && !is_publication});
     if (choice / 6 == 2) ++versions_[name];
-    if (choice / 6 == 2 && is_publication) start({.verb = "publish", .what = name, .pin = true});
+    if (choice / 6 == 2 && is_publication)
+      start({.verb = Verb::publish, .what = name, .pin = true});
     if (choice / 2 == 9) unmount(directory, choice == 18);
     if (choice == 20) remove(name);
     if (choice == 21) absent_origin_ = absent_origin_.empty() ? name : "";
     if (choice == 22) restart();
-    if (choice == 23 && !daemon_->work.empty()) end(daemon_->work.begin()->first);
+    if (choice == 23 && !daemon_->work.empty()) {
+      REQUIRE(daemon_->work.begin()->second.core->stop(now_, "canceled"));
+      end(daemon_->work.begin()->first);
+    }
+    if (choice == 26) start({.verb = Verb::warm, .what = name, .to = directory});
     if (choice == 24 && shown_.contains(directory)) container_ = shown_.at(directory);
     if (choice == 25) container_ = {};
     if (choice >= 34) look();
@@ -122,6 +136,7 @@ class VolumeLife {
 
   void expect_no_leftovers() {
     for (int round = 0; round < 500 && daemon_->jobs.running_count() > 0; ++round) {
+      now_ += 1s;
       for (const auto& [id, job] : daemon_->jobs.all()) {
         if (!job.progress->has_ended()) advance(id, job);
       }
@@ -133,6 +148,8 @@ class VolumeLife {
     look();
     for (const char* name : names) remove(name);
     REQUIRE(daemon_->volumes.all().empty());
+    static_cast<void>(daemon_->volumes.take_ended_previous());
+    REQUIRE(daemon_->volumes.previous().empty());
     REQUIRE(disk_.files.size() + disk_.announced.size() +
                 daemon_->inventory.slices().slice_count() ==
             0);
@@ -158,26 +175,47 @@ class VolumeLife {
     LifeDaemon::Work& work = daemon_->work[id];
     if (!work.snapshot) {
       work.snapshot = life_snapshot(job.command.what, versions_[job.command.what]);
-      for (const Digest& blob : work.snapshot->blobs()) inventory.hold(blob, cache::Hold::writer);
+      work.core = std::make_unique<JobCore>(inventory, daemon_->jobs, id, job.command.to.empty());
+      for (const SnapshotEntry& file : work.snapshot->files) work.core->add(file.size, file.digest);
     }
-    std::vector<Digest> missing = work.snapshot->blobs();
-    std::erase_if(missing,
-                  [&](const Digest& blob) { return inventory.size_here(blob).has_value(); });
-    if (missing.empty()) return finish(id, job.command, work.snapshot);
-    if (!work.is_admitted && (job.command.pin || job.needs_caller())) {
+    JobCore& core = *work.core;
+    if (!work.is_admitted) {
       if (!daemon_->jobs.may_retry(id)) return;
-      const auto admission = daemon_->jobs.admit(
-          id, {work.snapshot->id(), missing.size() * life_file_bytes}, inventory.room_bytes());
-      work.is_admitted = admission == JobTable::Admission::fetch;
-      if (admission == JobTable::Admission::no_room) end(id);
-      return;
+      const auto admission = core.admit({work.snapshot->id()});
+      if (admission == JobTable::Admission::wait) return;
+      work.is_admitted = true;
+      if (admission == JobTable::Admission::no_room) core.fail("no room");
+      core.start(now_, 2, [] { return std::vector<std::uint64_t>(); });
     }
-    if (job.command.what == absent_origin_ || !inventory.make_room(now_, life_file_bytes))
-      return end(id);
-    REQUIRE_MESSAGE(!disk_.files.contains(missing.front()), "a stored file is fetched");
-    disk_.files[missing.front()] = {now_, job.command.what.starts_with("s3:")};
-    list(missing.front());
-    job.progress->add_fetched(now_, life_file_bytes);
+    for (const std::size_t file : std::exchange(work.running, {}))
+      core.end_attempt(now_, file, attempt(work, file));
+    while (const auto file = core.poll_file(now_)) {
+      REQUIRE_MESSAGE(!core.has_failed(), "a failed job begins a file");
+      REQUIRE(++work.attempt_counts.at(*file) <= JobCore::attempts_max);
+      REQUIRE((work.running.insert(*file).second && work.running.size() <= 2));
+    }
+    REQUIRE_MESSAGE((core.is_idle() || !work.running.empty() || core.poll_timeout()),
+                    "nothing would wake the job");
+    if (!core.is_idle()) return;
+    core.end_round(now_);
+    if (core.has_failed()) return end(id);
+    REQUIRE(job.progress->at(now_).have_bytes == 3 * life_file_bytes);
+    finish(id, job.command, work.snapshot);
+  }
+
+  JobOutcome attempt(LifeDaemon::Work& work, std::size_t file) {
+    const Digest blob = work.snapshot->files.at(file).digest;
+    const std::string& name = work.snapshot->pin.name;
+    work.core->hold_for(file, blob);
+    if (disk_.files.contains(blob)) return std::nullopt;
+    work.core->count(now_, file, life_file_bytes, true);
+    if (name == absent_origin_ || prng_.below(10) == 0)
+      return Trouble("the read has broken off", Trouble::Retry::later);
+    if (!daemon_->inventory.make_room(now_, life_file_bytes))
+      return trouble_if(work.core->keeps_blobs() ? "not cached" : "");
+    disk_.files[blob] = {now_, name.starts_with("s3:")};
+    list(blob);
+    return std::nullopt;
   }
 
   void list(const Digest& blob) {
@@ -187,7 +225,7 @@ class VolumeLife {
   }
 
   void finish(JobId id, const ops::NodeCommand& command, const SnapshotPtr& snapshot) {
-    if (command.verb == "publish") {
+    if (command.verb == Verb::publish) {
       publish(*snapshot, 1 + prng_.below(3));
     } else if (command.pin && daemon_->jobs.may_set(id, command.what, snapshot->version)) {
       set_pin(command.what, snapshot);
@@ -250,6 +288,7 @@ class VolumeLife {
     if (volume.empty())
       volumes.add(now_, volume = std::to_string(++volume_count_), record, {snapshot});
     volumes.set_ready(now_, volume);
+    if (command.replace) volumes.expect_to_replace(volume);
     if (prng_.below(10) == 0) return;  // the caller has died
     look();
     if (!volumes.confirm(volume, "bind")) return;
@@ -259,10 +298,12 @@ class VolumeLife {
   }
 
   void end(JobId id) {
-    for (const Digest& blob : daemon_->work.at(id).snapshot->blobs())
-      daemon_->inventory.release_hold(now_, blob, cache::Hold::writer);
+    const LifeDaemon::Work& work = daemon_->work.at(id);
+    if (!work.core->has_failed() && work.core->keeps_blobs()) {
+      for (const Digest& blob : work.snapshot->blobs()) disk_.files.at(blob).last_use = now_;
+    }
+    work.core->end(now_);
     daemon_->work.erase(id);
-    daemon_->jobs.all().at(id).progress->end(now_);
     daemon_->jobs.polled(now_, id);
   }
 
@@ -321,11 +362,15 @@ class VolumeLife {
       for (const SnapshotEntry& file : snapshot->files) needed.insert(file.digest);
     };
     for (const auto& [name, versions] : pinned_) std::ranges::for_each(versions, add);
-    for (const auto& [id, work] : daemon_->work) add(work.snapshot);
+    for (const auto& [id, work] : daemon_->work) {
+      if (work.core->keeps_blobs()) add(work.snapshot);
+    }
     for (const auto& [id, volume] : daemon_->volumes.all()) add(volume.snapshots.front());
     REQUIRE_MESSAGE(!needed.contains(blob), "a file in use is deleted");
     if (is_removing_) return;
     ++eviction_count_;
+    // A copy may hold any of its files for a while.
+    for (const auto& [id, work] : daemon_->work) add(work.snapshot);
     const auto is_older = [&](const auto& other) {
       return !needed.contains(other.first) && other.second.last_use < disk_.files.at(blob).last_use;
     };
@@ -341,6 +386,11 @@ class VolumeLife {
     };
     REQUIRE(is_right(container_));
     for (const auto& [directory, shown] : shown_) REQUIRE(is_right(shown));
+    static_cast<void>(daemon_->volumes.take_ended_previous());
+    for (const auto& [id, tree] : daemon_->volumes.previous()) {
+      for (const Digest& blob : tree.blobs)
+        REQUIRE_MESSAGE(disk_.files.contains(blob), "a previous tree keeps an evicted file");
+    }
     std::size_t served = 0;
     for (const auto& [blob, file] : disk_.files) served += file.is_object ? 3 : 1;
     REQUIRE(disk_.announced.size() == served);
@@ -378,6 +428,38 @@ TEST_SUITE("control/volume_life") {
       evictions += life.eviction_count();
     }
     CHECK(evictions > 0);
+  }
+
+  TEST_CASE("a job waits out the origin's pauses, notices a lost blob, and runs again only once") {
+    LifeDisk disk;
+    LifeDaemon daemon(disk);
+    daemon.inventory.disk_free({}, limits::blob_bytes_max);
+    const JobId id = daemon.jobs.add({}, {Verb::warm, "a"}, "").value_or(0);
+    JobCore& core = *(daemon.work[id].core =
+                          std::make_unique<JobCore>(daemon.inventory, daemon.jobs, id, true));
+    const Digest blob = sha256_of(as_bytes("a"));
+    core.add(life_quota, blob);
+    CHECK(core.admit({"1", 1}) == JobTable::Admission::no_room);
+    REQUIRE(core.admit({"1"}) == JobTable::Admission::fetch);
+    TimePoint now{};
+    core.start(now, 1, {});
+    Trouble throttled("429", Trouble::Retry::later);
+    throttled.pause = 7s;
+    for (int pause = 0; pause < JobCore::pauses_max; ++pause, now += 7s) {
+      REQUIRE(core.poll_file(now) == 0);
+      core.end_attempt(now, 0, throttled);
+      CHECK_FALSE(core.poll_file(now + 6s));
+    }
+    REQUIRE(core.poll_file(now) == 0);
+    daemon.inventory.content_found(now, blob, life_quota, now);
+    core.end_attempt(now, 0, std::nullopt);
+    CHECK_FALSE(core.is_lost(blob));
+    daemon.inventory.content_lost(now, blob);
+    CHECK(core.is_lost(blob));
+    const Trouble damage("damaged", Trouble::Retry::at_once);
+    CHECK(core.runs_again(damage));
+    CHECK_FALSE(core.runs_again(damage));
+    CHECK(core.progress().at(now).problem == "damaged");
   }
 
   TEST_CASE("a volume is reused for its own site, and for a caller that names none") {

@@ -28,7 +28,7 @@ TEST_SUITE("mirror/huggingface/model_listing") {
                           sha256 + R"("}},
         {"type":"file","path":"w","size":7,"lfs":{"size":7,"oid":"****"}}])")
                 .has_value());
-    const std::vector<ModelFile> wanted = {
+    const std::vector<TreeFile> wanted = {
         {"config.json", 612, std::string(40, 'a')}, {"onnx/m", 9, sha256}, {"w", 7, ""}};
     CHECK(*listing.files() == wanted);
     CHECK(wanted[1].digest()->hex() == sha256);

@@ -113,12 +113,4 @@ TEST_SUITE("mirror/image_walk") {
     CHECK(fixture.blobs == Texts{digest_text("layer")});
     CHECK(fixture.not_cached == Texts{digest.to_string()});
   }
-
-  TEST_CASE("a canceled walk asks for nothing") {
-    WalkFixture fixture;
-    fixture.walk.cancel();
-    CHECK(fixture.run(fixture.walk.resolve()).error() == MirrorError::canceled);
-    CHECK(fixture.walk_from(digest_text("root")).empty());
-    CHECK(fixture.read.empty());
-  }
 }

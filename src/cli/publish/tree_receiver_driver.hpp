@@ -1,0 +1,45 @@
+// Stages the frames of a publication, as waggled sends them, in a TreeWriter.
+#pragma once
+
+#include <map>
+#include "cli/terminal/progress_driver.hpp"
+#include "mirror/publications/tree_frame.hpp"
+#include "mirror/trees/blob_files_driver.hpp"
+
+namespace waggle::cli {
+
+class TreeReceiver {
+ public:
+  /// Both must outlive the object.
+  TreeReceiver(mirror::TreeWriter& writer, Progress& progress)
+      : writer_(writer), progress_(progress) {}
+
+  /// Takes the next bytes of the stream.
+  [[nodiscard]] mirror::ModelResult<void> take(ByteView bytes);
+  /// The JSON of the last frame; empty until that has arrived.
+  [[nodiscard]] const std::string& result() const { return result_; }
+  /// Moves the files into the target. Fails if one is missing.
+  [[nodiscard]] mirror::ModelResult<void> publish();
+
+ private:
+  struct Blob {
+    mirror::BlobFiles files;
+    std::uint64_t received_bytes = 0;
+    std::optional<mirror::ModelError> failure{};
+  };
+
+  [[nodiscard]] mirror::ModelResult<void> write(std::uint32_t number, ByteView bytes);
+  [[nodiscard]] mirror::ModelResult<void> end_frame(const mirror::TreeFrame& frame);
+  [[nodiscard]] mirror::ModelResult<void> read_manifest(bool is_public);
+
+  mirror::TreeWriter& writer_;
+  Progress& progress_;
+  std::optional<mirror::TreeFrame> frame_;              ///< its size is what is left of it
+  Bytes buffer_;                                        ///< a head, or a body other than data
+  std::vector<mirror::TreeFile> entries_;               ///< without bytes
+  std::vector<std::vector<mirror::PlacedFile>> files_;  ///< by blob
+  std::map<std::uint32_t, Blob> blobs_;
+  std::string result_;
+};
+
+}  // namespace waggle::cli

@@ -1,0 +1,41 @@
+// Why a step of a job has failed, and whether it is worth repeating.
+#pragma once
+
+#include <boost/system/error_code.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include "base/time.hpp"
+
+namespace waggle::node {
+
+struct Trouble {
+  enum class Retry : std::uint8_t { never, later, at_once };
+
+  Trouble(std::string text, Retry when = Retry::never) : problem(std::move(text)), retry(when) {}
+  Trouble(const char* text) : problem(text) {}
+  /// A read has failed. Its source may have better words for that.
+  explicit Trouble(boost::system::error_code cause)
+      : problem(cause.message()), retry(Retry::later), error(cause) {}
+
+  std::string problem;  ///< for the user
+  Retry retry = Retry::never;
+  Duration pause{};  ///< that the origin has asked for
+  boost::system::error_code error;
+};
+
+/// nullopt: success.
+using JobOutcome = std::optional<Trouble>;
+
+/// Success for an empty problem.
+[[nodiscard]] inline JobOutcome trouble_if(std::string problem) {
+  return problem.empty() ? JobOutcome() : Trouble(std::move(problem));
+}
+
+/// Says what the trouble is about. @param subject  may be empty
+[[nodiscard]] inline JobOutcome about(const std::string& subject, JobOutcome outcome) {
+  if (outcome && !subject.empty()) outcome->problem.insert(0, subject + ": ");
+  return outcome;
+}
+
+}  // namespace waggle::node

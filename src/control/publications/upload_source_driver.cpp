@@ -1,0 +1,311 @@
+// `waggle publish`: the job's one file is the caller's stream, which is stored as it arrives. The
+// name moves only after the last byte.
+#include "control/jobs/pins_driver.hpp"
+#include "control/publications/base_room.hpp"
+#include "control/publications/bundler.hpp"
+#include "control/publications/delta.hpp"
+#include "control/publications/delta_files_driver.hpp"
+#include "control/publications/draft.hpp"
+#include "control/publications/local_versions.hpp"
+#include "control/publications/publication_job_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+namespace waggle::node {
+
+namespace {
+
+using mirror::TreeEntry;
+using mirror::TreeManifest;
+
+constexpr const char* long_manifest_problem =
+    "the list of files exceeds the limit of 128 MiB; publish an archive";
+
+class UploadSource final : public JobSource {
+ public:
+  UploadSource(const JobContext& job, PublicationRequest request, Upload upload)
+      : job_(job),
+        request_(std::move(request)),
+        upload_(std::move(upload)),
+        publication_{.owner = request_.command.caller.uid, .is_public = upload_.is_public} {}
+
+  JobStep resolve(JobVersion* version) override {
+    beat();
+    JobOutcome outcome = co_await blobs_.wait_until_ready();
+    if (!outcome) outcome = follow_newest();
+    if (!outcome) outcome = co_await blobs_.set_publication(publication_);
+    if (!outcome) outcome = co_await read_outline();
+    if (outcome) co_return outcome;
+    job_.core.add(manifest_.bytes());
+    draft_.set_size(manifest_.bytes());
+    co_await find_previous();
+    version->outline.pin.name = request_.name.name;
+    version->replaced = outdated_by(Digest());
+    const Estimate bytes = estimate();
+    const std::uint64_t room = job_.deps.core.inventory().room_bytes();
+    const bool is_undecided = bytes.certain <= room && bytes.certain + bytes.doubtful > room;
+    co_return trouble_if(upload_.can_hash && is_undecided ? Upload::needs_digests_problem : "");
+  }
+
+  /// Never 0, so that the uploads of one name take turns.
+  std::uint64_t other_missing_bytes() override {
+    return std::max<std::uint64_t>(estimate().certain, 1);
+  }
+
+  JobStep fetch(FileFetch* file) override {
+    const std::size_t count = manifest_.entries.size();
+    for (std::size_t told_count = 0; next_entry_ < count;) {
+      auto reading = manifest_.entries[next_entry_].size > Bundler::small_bytes_max
+                         ? read_large(file)
+                         : read_small(file);
+      if (auto trouble = co_await std::move(reading)) co_return trouble;
+      const std::size_t open_bytes = bundler_.open_bundle().size();
+      if (open_bytes >= Bundler::full_bytes || (open_bytes > 0 && next_entry_ == count)) {
+        content::Piece bundle;
+        if (auto trouble = co_await blobs_.store(bundler_.open_bundle(), &bundle))
+          co_return trouble;
+        bundler_.close_bundle(bundle);
+      }
+      for (; told_count < manifest_.blobs.size(); ++told_count) {
+        blobs_.adopt(manifest_.blobs[told_count].whole);
+        draft_.add(manifest_.blobs[told_count]);
+      }
+    }
+    // The command sends this byte when it has found all files unchanged.
+    Bytes last;
+    co_return co_await read(1, &last);
+  }
+
+  JobStep describe(JobVersion* version) override {
+    manifest_.name = request_.name.name;
+    std::string text;
+    Digest digest;
+    const std::function<bool()> encode = [&] {
+      text = manifest_.encode();
+      digest = manifest_.version();
+      return text.size() <= TreeManifest::bytes_max;
+    };
+    const bool fits = co_await blobs_.on_worker(encode);
+    if (!fits) co_return long_manifest_problem;
+    if (auto trouble = co_await blobs_.store(as_bytes(text), &publication_.manifest))
+      co_return trouble;
+    if (auto trouble = follow_newest()) co_return trouble;
+    Snapshot made =
+        publication_.snapshot(request_.name.name, digest, manifest_, publication_.manifest);
+    for (const mirror::TreeBlob& blob : manifest_.blobs) {
+      if (blob.delta.size > 0 && job_.deps.is_here(blob.delta.digest))
+        made.parts.push_back({"", blob.delta.size, blob.delta.digest});
+    }
+    // The stream cannot be read twice, so a second run would not help.
+    if (!job_.deps.snapshots.state_of(made).is_complete)
+      co_return "a file was lost from the cache meanwhile; publish again";
+    snapshot_ = version->snapshot = job_.seal(std::move(made));
+    version->replaced = outdated_by(digest);
+    co_return std::nullopt;
+  }
+
+  void ended() override {
+    // After a failure to write the pins, the version is announced nevertheless.
+    const bool is_listed = snapshot_ && job_.deps.snapshots.find(snapshot_->id()) == snapshot_;
+    draft_.end(is_listed ? std::optional(publication_) : std::nullopt);
+    if (!is_listed) blobs_.discard_written();
+  }
+
+ private:
+  /// The room that the version takes.
+  struct Estimate {
+    std::uint64_t certain = 0;
+    std::uint64_t doubtful =
+        0;  ///< besides, if the files that were written since the previous version differ from it
+  };
+
+  void beat() {
+    draft_.beat();
+    beat_timer_.expires_after(Draft::beat_period);
+    on_timer(beat_timer_, [this, owner = job_.owner](boost::system::error_code) {
+      if (!owner.expired() && !job_.progress.has_ended()) beat();
+    });
+  }
+
+  JobOutcome follow_newest() {
+    const Publication newest =
+        Publication::find(job_.deps.lookups, request_.name).value_or(publication_);
+    publication_.sequence = std::max(unix_now_ms(), newest.sequence + 1);
+    return trouble_if(
+        newest.owner == publication_.owner ? "" : newest.refusal() + "; choose another one");
+  }
+
+  /// The memory grows with what has arrived, and not with what the caller has announced.
+  JobStep read(std::uint64_t size, Bytes* bytes) {
+    for (bytes->clear(); bytes->size() < size && !job_.core.has_failed();) {
+      const std::size_t count = std::min<std::uint64_t>(size - bytes->size(), limits::MiB);
+      bytes->resize(bytes->size() + count);
+      const bool is_read = co_await upload_.read(MutableByteView(*bytes).last(count));
+      if (!is_read) co_return "the command has ended or stalled before its last file";
+    }
+    co_return job_.blobs.stopped();
+  }
+
+  JobStep read_outline() {
+    Bytes bytes;
+    if (auto trouble = co_await read(sizeof(std::uint64_t), &bytes)) co_return trouble;
+    const auto size = load_le<std::uint64_t>(bytes);
+    if (size > TreeManifest::bytes_max) co_return long_manifest_problem;
+    if (auto trouble = co_await read(size, &bytes)) co_return trouble;
+    const std::function<bool()> decode = [&] {
+      auto outline = TreeManifest::decode_outline(as_text(bytes));
+      if (outline) manifest_.entries = std::move(outline->entries);
+      return outline.has_value();
+    };
+    const bool is_valid = co_await blobs_.on_worker(decode);
+    co_return trouble_if(
+        is_valid ? "" : "the list of files is malformed; use a `waggle` of waggled's version");
+  }
+
+  [[nodiscard]] LocalVersions versions() const {
+    return {job_.deps.snapshots.all(), request_.name.name};
+  }
+  [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version) const {
+    return versions().outdated_by(version, publication_.owner, upload_.keep,
+                                  job_.deps.pins.table());
+  }
+
+  /// Bundles and deltas tell of the previous version, so a public one takes none from a private
+  /// one.
+  boost::asio::awaitable<void> find_previous() {
+    const auto earlier = versions().of_owner(publication_.owner);
+    if (earlier.empty()) co_return;
+    const Publication previous = earlier.front().publication;
+    if ((publication_.is_public && !previous.is_public) ||
+        !job_.deps.is_here(previous.manifest.digest))
+      co_return;
+    const auto manifest = co_await blobs_.read_manifest(previous.manifest);
+    if (!manifest || !*manifest) co_return;
+    previous_ = *manifest;
+    previous_seconds_ = previous.sequence / 1000;
+    std::set<Digest> bundles;
+    for (const TreeEntry& entry : previous_->entries) {
+      if (entry.size > 0 && entry.size <= Bundler::small_bytes_max)
+        bundles.insert(previous_->blobs[entry.blob].whole.digest);
+    }
+    for (const Digest& bundle : bundles) {
+      job_.core.hold(bundle);
+      co_await job_.deps.local.verify(bundle);
+    }
+    bundler_.offer(*previous_, [this](const Digest& bundle) { return job_.deps.is_here(bundle); });
+  }
+
+  /// The previous version's file of the same path and size, if it is here. A single file may have
+  /// changed its name, as step-100.pt does.
+  [[nodiscard]] const TreeEntry* base_of(const TreeEntry& entry) const {
+    if (!previous_ || entry.size == 0) return nullptr;
+    const TreeEntry* base =
+        previous_->entries.size() == 1 ? previous_->entries.data() : previous_->find(entry.path);
+    return base != nullptr && base->size == entry.size &&
+                   job_.deps.is_here(previous_->blobs[base->blob].whole.digest)
+               ? base
+               : nullptr;
+  }
+
+  [[nodiscard]] Estimate estimate() const {
+    Estimate bytes;
+    for (const TreeEntry& entry : manifest_.entries) {
+      const TreeEntry* base = base_of(entry);
+      const bool has_digest = entry.digest != Digest();
+      if (base == nullptr || (has_digest && entry.digest != base->digest) ||
+          !job_.deps.core.inventory().holds().is_protected(
+              previous_->blobs[base->blob].whole.digest)) {
+        bytes.certain += entry.size;
+      } else if (!has_digest && (entry.modified_seconds != base->modified_seconds ||
+                                 entry.modified_seconds + 1 >= previous_seconds_)) {
+        bytes.doubtful += entry.size;
+      }
+    }
+    return bytes;
+  }
+
+  JobStep read_large(const FileFetch* file) {
+    TreeEntry& entry = manifest_.entries[next_entry_++];
+    const TreeEntry* base = base_of(entry);
+    // The delta takes up to half of the file's size.
+    if (base != nullptr &&
+        !BaseRoom(job_.deps.core.inventory())
+             .may_use_base({{Digest(), entry.size}, {Digest(), entry.size / 2}, base->digest}))
+      base = nullptr;
+    const auto held = base != nullptr ? blobs_.hold_briefly(base->digest) : nullptr;
+    cache::BlobHandle base_file;
+    if (base != nullptr) base_file = co_await blobs_.open(base->digest, base->size);
+    FileIntake intake(blobs_, base_file, base == nullptr ? Digest() : base->digest);
+    for (std::uint64_t at = 0; at < entry.size; at += delta_block_bytes) {
+      const auto block = std::make_shared<Bytes>();
+      if (auto trouble = co_await read(std::min<std::uint64_t>(delta_block_bytes, entry.size - at),
+                                       block.get()))
+        co_return trouble;
+      if (auto trouble = co_await intake.add(block)) co_return trouble;
+      file->count(block->size());
+    }
+    mirror::TreeBlob blob;
+    if (auto trouble = co_await intake.finish(&blob)) co_return trouble;
+    job_.core.hold(blob.whole.digest);
+    if (base != nullptr && blob.whole.digest == base->digest)
+      keep_delta(previous_->blobs[base->blob], blob);
+    bundler_.add_large(entry, blob);
+    co_return std::nullopt;
+  }
+
+  /// An unchanged file keeps its delta, for the nodes that have missed the previous version.
+  void keep_delta(const mirror::TreeBlob& earlier, mirror::TreeBlob& blob) {
+    if (earlier.whole != blob.whole || earlier.delta.size == 0 ||
+        !job_.deps.is_here(earlier.delta.digest) || !job_.deps.is_here(earlier.base))
+      return;
+    blobs_.adopt(earlier.delta);
+    blob = earlier;
+  }
+
+  /// Reads a run of small files at once.
+  JobStep read_small(const FileFetch* file) {
+    std::vector<TreeEntry>& entries = manifest_.entries;
+    const std::size_t first = next_entry_;
+    std::uint64_t size = 0;
+    while (next_entry_ < entries.size() && entries[next_entry_].size <= Bundler::small_bytes_max &&
+           size < limits::MiB)
+      size += entries[next_entry_++].size;
+    Bytes bytes;
+    if (auto trouble = co_await read(size, &bytes)) co_return trouble;
+    const std::function<bool()> hash = [&] {
+      for (std::size_t i = first, at = 0; i < next_entry_; at += entries[i++].size)
+        entries[i].digest = sha256_of(ByteView(bytes).subspan(at, entries[i].size));
+      return true;
+    };
+    const bool is_hashed = co_await blobs_.on_worker(hash);
+    if (!is_hashed) co_return job_.blobs.stopped();
+    for (std::size_t i = first, at = 0; i < next_entry_; at += entries[i++].size)
+      bundler_.add_small(entries[i], ByteView(bytes).subspan(at, entries[i].size));
+    file->count(size);
+    co_return std::nullopt;
+  }
+
+  const JobContext& job_;
+  PublicationRequest request_;
+  Upload upload_;
+  Publication publication_;
+  PublicationBlobs blobs_{job_, request_.name.name};
+  Draft draft_{job_.deps.lookups, request_.command.draft};
+  boost::asio::steady_timer beat_timer_{job_.deps.executor};
+  TreeManifest manifest_;
+  std::size_t next_entry_ = 0;
+  Bundler bundler_{manifest_};
+  PublicationBlobs::Manifest previous_;
+  std::uint64_t previous_seconds_ = 0;  ///< when it was published
+  SnapshotPtr snapshot_;
+};
+
+}  // namespace
+
+std::unique_ptr<JobSource> make_upload_source(const JobContext& job, PublicationRequest request,
+                                              Upload upload) {
+  return std::make_unique<UploadSource>(job, std::move(request), std::move(upload));
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,22 @@
+// Where and how a job is to mount its files.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include "control/jobs/warm_directory.hpp"
+
+namespace waggle::node {
+
+struct MountRequest {
+  std::string directory;
+  std::string layout;
+  /// Set: waggled attaches the tree itself. Otherwise the caller does, and calls confirm().
+  std::optional<WarmDirectory> place{};
+  bool replaces = false;  ///< a mount that the directory shows
+  bool is_for_pod = false;
+  std::optional<std::uint32_t> user{};  ///< see MountRecord
+  std::string site{};                   ///< see Volume
+};
+
+}  // namespace waggle::node
