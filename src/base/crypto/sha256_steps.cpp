@@ -1,7 +1,7 @@
-// A step that was hashed from a hint counts only if the step before it ended in that hint.
+// After the first wrong hint, the rest is hashed in order.
 #include "base/crypto/sha256_steps.hpp"
 
-#include "base/crypto/sha256_lanes.hpp"
+#include "base/crypto/hinted_lanes.hpp"
 
 #include <algorithm>
 
@@ -14,15 +14,14 @@ std::vector<Midstate> sha256_in_steps(Sha256& hash, ByteView bytes,
   bool uses_hints = hash.length() % step == 0;
   while (uses_hints && states.size() < hints.size() && bytes.size() >= step) {
     const auto next = hints.subspan(states.size());
-    std::vector<Sha256Lane> lanes(std::min({sha256_lanes(), next.size(), bytes.size() / step}));
-    for (std::size_t i = 0; i < lanes.size(); ++i)
-      lanes[i] = {i == 0 ? hash.midstate() : next[i - 1], bytes.subspan(i * step, step)};
-    sha256_side_by_side(lanes);
-    for (std::size_t i = 0; uses_hints && i < lanes.size(); ++i) {
-      hash = Sha256(lanes[i].state, hash.length() + step);
-      states.push_back(lanes[i].state);
+    const std::size_t count = std::min({sha256_lanes(), next.size(), bytes.size() / step});
+    HintedLanes lanes(hash.midstate(), next.first(count - 1));
+    lanes.update(bytes, step, step);
+    for (std::size_t i = 0; const auto end = lanes.end_of(i, hash.midstate()); ++i) {
+      hash = Sha256(*end, hash.length() + step);
+      states.push_back(*end);
       bytes = bytes.subspan(step);
-      uses_hints = lanes[i].state == next[i];
+      uses_hints = *end == next[i];
     }
   }
   while (!bytes.empty()) {

@@ -165,10 +165,9 @@ mirror::ModelError only_alias(const std::string& directory, const MountJson& mou
 }
 
 /// Releases earlier versions whose containers have ended, which waggled may be unable to see.
-void release_replaced(const Options& options, const std::string& directory) {
-  const auto listing = fetch_mounts(options);
-  if (!listing) return;
-  for (const MountJson& mount : listing->at("mounts")) {
+void release_replaced(const Options& options, const MountJson& listing,
+                      const std::string& directory) {
+  for (const MountJson& mount : listing.at("mounts")) {
     if (mount.value("directory", "") == directory && mount.value("kind", "") == "detached")
       static_cast<void>(release_volume(options, mount, ""));
   }
@@ -307,8 +306,8 @@ int run_mount(const Options& options, NodeCommandOptions command) {
       command.site = shown.is_null() ? point->site() : shown.value("site", "");
     if (const auto fit = check_mount_point(command, *point, shown); !fit)
       return mount_failed(fit.error());
+    if (command.replace) release_replaced(options, *listing, command.mount);
   }
-  if (command.replace) release_replaced(options, command.mount);
   catch_interruption();
   const auto job = run_job(options, Verb::mount, command);
   if (!job) return exit_failed;

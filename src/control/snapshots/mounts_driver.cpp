@@ -352,9 +352,11 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
     if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
     if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
     // Without a spare copy, one damaged file would cost the mount its name and its holds.
-    for (const SnapshotPtr& snapshot : snapshots)
-      static_cast<void>(
-          write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
+    for (const SnapshotPtr& snapshot : snapshots) {
+      const std::string spare = folder + "/" + snapshot->id();
+      if (::access(spare.c_str(), F_OK) != 0)
+        static_cast<void>(write_file_atomically(spare, snapshot->encode(), 0600));
+    }
     if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
     VolumeTree::Outcome built = tree.build(foreign, sibling);
     const std::string problem =

@@ -20,6 +20,11 @@
 namespace waggle::node {
 namespace {
 
+/// True for a name such as a branch's, for which the cluster remembers what was pinned last.
+bool has_last_pin(const std::string& name, const Snapshot& snapshot) {
+  return !name.ends_with(snapshot.version) && !name.starts_with(ClusterLookups::ordered_prefix);
+}
+
 /// Empty unless the pin is that of a whole image, made by its tag.
 ClusterLookups::Names tag_names_of(const cache::ImagePin& pin, const Inventory& inventory) {
   const auto size = inventory.size_here(pin.root);
@@ -129,7 +134,7 @@ void Snapshots::share_names() {
       if (is_ordered) continue;
       refusals.insert(mirror::StoredListings::refusal_name_for(name));
       const bool is_pinned = pins_.holds(snapshot->pin, blob.digest);
-      if (is_pinned && !name.ends_with(snapshot->version))
+      if (is_pinned && has_last_pin(name, *snapshot))
         names[mirror::StoredListings::last_pin_name(name)] = blob;
       if (is_pinned || mounted_.contains(id))
         pinned[name] = {{blob.digest, blob.size, ""}, snapshot->created_ms};
@@ -142,8 +147,7 @@ void Snapshots::share_names() {
 void Snapshots::note_pinned(const Snapshot& snapshot) {
   ClusterLookups::Names names = tag_names_of(snapshot.pin, inventory_);
   for (const auto& [name, listing] : snapshot.names) {
-    if (!name.ends_with(snapshot.version) && !name.starts_with(ClusterLookups::ordered_prefix))
-      names[mirror::StoredListings::last_pin_name(name)] = listing;
+    if (has_last_pin(name, snapshot)) names[mirror::StoredListings::last_pin_name(name)] = listing;
   }
   for (const auto& [name, blob] : names) lookups_.keep(name, blob, ClusterLookups::Reach::cluster);
   share_names();

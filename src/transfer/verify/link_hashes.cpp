@@ -1,7 +1,7 @@
 // What was hashed from a state that a peer told counts only when the chunk before ended in it.
 #include "transfer/verify/link_hashes.hpp"
 
-#include "base/crypto/sha256_lanes.hpp"
+#include "base/crypto/hinted_lanes.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -15,13 +15,12 @@ constexpr std::size_t slice_gap = 64;  // else all slices would fall on the same
 
 /// Where each of the first chunks ends if those before it end as told; empty when they could not be
 /// read. The blob's last chunk is not among them: it may be shorter, and ends in the digest.
-std::vector<Midstate> ends_as_told(const HashLink& job, const BlobLayout& layout,
-                                   const BlobReader& read) {
+std::optional<HintedLanes> ends_as_told(const HashLink& job, const BlobLayout& layout,
+                                        const BlobReader& read) {
   const std::uint32_t whole = layout.chunk_count() - 1 - to_value(job.chunk);
   const std::size_t count = std::min<std::size_t>({job.told.size() + 1, whole, sha256_lanes_max});
-  if (job.told.empty()) return {};
-  std::vector<Sha256Lane> lanes(count);
-  for (std::size_t i = 0; i < count; ++i) lanes[i].state = i == 0 ? job.begin : job.told[i - 1];
+  if (job.told.empty() || count == 0) return {};
+  HintedLanes lanes(job.begin, std::span(job.told).first(count - 1));
   Bytes slices(count * (slice_bytes + slice_gap));
   for (std::uint64_t at = 0; at < layout.chunk_bytes(); at += slice_bytes) {
     for (std::size_t i = 0; i < count; ++i) {
@@ -29,13 +28,10 @@ std::vector<Midstate> ends_as_told(const HashLink& job, const BlobLayout& layout
       const auto slice =
           MutableByteView(slices).subspan(i * (slice_bytes + slice_gap), slice_bytes);
       if (!read(layout.chunk_offset(chunk) + at, slice)) return {};
-      lanes[i].bytes = slice;
     }
-    sha256_side_by_side(lanes);
+    lanes.update(slices, slice_bytes, slice_bytes + slice_gap);
   }
-  std::vector<Midstate> ends;
-  for (const Sha256Lane& lane : lanes) ends.push_back(lane.state);
-  return ends;
+  return lanes;
 }
 
 /// Empty when the chunk could not be read. In slices, which stay in the processor's cache.
@@ -55,17 +51,14 @@ LinkHash hash_stored(const Midstate& begin, const BlobLayout& layout, ChunkIndex
 
 std::vector<LinkHash> hash_links(const HashLink& job, const BlobLayout& layout,
                                  const BlobReader& read) {
-  const std::vector<Midstate> ends = ends_as_told(job, layout, read);
+  const auto lanes = ends_as_told(job, layout, read);
   std::vector<LinkHash> links;
   Midstate begin = job.begin;
   for (std::uint32_t i = 0; i < job.count; ++i) {
     const ChunkIndex chunk{to_value(job.chunk) + i};
     LinkHash link;
-    if (i < ends.size() && (i == 0 || begin == job.told[i - 1])) {
-      link.end = ends[i];
-    } else {
-      link = hash_stored(begin, layout, chunk, read);
-    }
+    if (lanes) link.end = lanes->end_of(i, begin);
+    if (!link.end) link = hash_stored(begin, layout, chunk, read);
     links.push_back(link);
     if (!link.end) break;  // the last, or not to be read
     begin = *link.end;
