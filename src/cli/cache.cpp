@@ -120,8 +120,9 @@ int run_verify(const Options& options, const std::string& digest) {
     fmt::print("{} blobs read, {}; {} corrupt\n", pass->value("checked_blobs", std::uint64_t{0}),
                format_bytes(pass->value("checked_bytes", std::uint64_t{0})), corrupt.size());
     for (const auto& blob : corrupt)
-      fmt::print("{} deleted, or set aside to be repaired if it is a replica\n",
-                 blob.get<std::string>());
+      fmt::print(
+          "{} deleted, or set aside to be repaired if it is a replica; mounts are repaired\n",
+          blob.get<std::string>());
   }
   return corrupt.empty() ? exit_ok : exit_failed;
 }

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include "mirror/trees/tree_writer_driver.hpp"
 
 namespace waggle::cli {
 namespace {
@@ -76,7 +77,9 @@ ModelResult<void> LocalTree::add_children(const std::string& prefix) {
   std::error_code error;
   for (std::filesystem::directory_iterator child(full_path(prefix), error), end;
        !error && child != end; child.increment(error)) {
-    if (auto added = add(prefix + child->path().filename().string()); !added) return added;
+    const std::string name = child->path().filename();
+    if (name.starts_with('.') && name.find(mirror::staging_mark) != std::string::npos) continue;
+    if (auto added = add(prefix + name); !added) return added;
   }
   return error ? tree_read_error(full_path(prefix), error.value()) : ModelResult<void>();
 }

@@ -103,6 +103,8 @@ class SegmentFetches {
 
   /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
+  /// Ends those seconds early.
+  void forget_refusal() { full_until_ = {}; }
   /// For all readers of this node, those of local buckets too.
   [[nodiscard]] ReadAheadQuota& read_ahead() { return read_ahead_; }
 

@@ -19,7 +19,8 @@ namespace {
 
 namespace asio = boost::asio;
 
-VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlobs& local) {
+VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlobs& local,
+                                         Mounts& mounts) {
   VerifyDriver::Callbacks callbacks;
   callbacks.blobs = [&catalog] {
     std::vector<VerifyDriver::Blob> blobs;
@@ -36,6 +37,7 @@ VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlo
   callbacks.is_stored = [&catalog](const Digest& digest) {
     return catalog.find_blob(digest) != nullptr;
   };
+  callbacks.check_copies = std::bind_front(&Mounts::check_copies, &mounts);
   return callbacks;
 }
 
@@ -55,9 +57,10 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
                  core.inventory(), pins_.table(), content.lookups()),
       mounts_(executor, core, content, store.files().data_dir(), std::move(volume_prefix)),
       named_(core, content, pins_.table(), snapshots_, mounts_),
-      verify_(executor, content.payload(), verify_callbacks(core.inventory().catalog(), local_)),
+      verify_(executor, content.payload(),
+              verify_callbacks(core.inventory().catalog(), local_, mounts_)),
       scrub_(executor, content.payload(), core.inventory().catalog(),
-             verify_callbacks(core.inventory().catalog(), local_),
+             verify_callbacks(core.inventory().catalog(), local_, mounts_),
              store.files().data_dir() + "/scrub") {}
 
 void CacheJobs::recover() {

@@ -120,6 +120,11 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
             [&content](const content::Place& place, const Digest& digest) {
               return content.provenance().of(digest).has(place);
+            },
+            [this] {
+              for (const auto& [id, worker] : workers_) {
+                if (const auto job = worker.lock()) job->give_way();
+              }
             }},
       pause_(std::make_unique<PauseControl>(content.state_writer(), core, content.activity(),
                                             config.node.data_dir + "/pause")) {

@@ -70,6 +70,7 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
   job.progress->follow(nullptr);
   job.awaited.clear();
   std::uint64_t reserved = 0;
+  std::uint64_t returning = 0;
   std::map<JobId, std::string> admitted;
   for (const auto& [other_id, other] : jobs_) {
     const Need* its = need_of(other_id);
@@ -81,12 +82,14 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
     }
     admitted[other_id] = its->version;
     // What it has fetched is held, and so already missing from the room.
-    reserved +=
-        its->bytes - std::min(its->bytes, other.progress->fetched_bytes() - other.fetched_before);
+    const std::uint64_t fetched =
+        std::min(its->bytes, other.progress->fetched_bytes() - other.fetched_before);
+    reserved += its->bytes - fetched;
+    if (its->is_temporary) returning += its->bytes;
   }
-  if (need.bytes > room_bytes) return Admission::no_room;
+  if (need.bytes - std::min(need.bytes, returning) > room_bytes) return Admission::no_room;
   // The others may fail, or bring some of the same blobs.
-  if (need.bytes > 0 && reserved > room_bytes - need.bytes) {
+  if (need.bytes > 0 && reserved + need.bytes > room_bytes) {
     job.awaited = std::move(admitted);
     return Admission::wait;
   }

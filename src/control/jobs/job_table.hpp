@@ -28,8 +28,9 @@ class JobTable {
 
   /// What a job is about to download.
   struct Need {
-    std::string version;      ///< equal for jobs that would store the same blobs
-    std::uint64_t bytes = 0;  ///< that it will keep until its end
+    std::string version;        ///< equal for jobs that would store the same blobs
+    std::uint64_t bytes = 0;    ///< that it will keep until its end
+    bool is_temporary = false;  ///< no pin or mount keeps them afterwards
   };
   enum class Admission : std::uint8_t { fetch, wait, no_room };
 

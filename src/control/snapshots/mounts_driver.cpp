@@ -239,12 +239,17 @@ bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
 }
 
 // In the order of evictions, so that a download which needs the room finds it free.
-bool Mounts::remove_previous_trees(bool needs_all_room) {
-  const std::vector<std::string> ids = table_.take_ended_previous(needs_all_room);
-  for (const std::string& id : ids)
+void Mounts::remove_previous_trees() {
+  for (const std::string& id : table_.take_ended_previous())
     post_task(content_.payload().ordered_workers(),
               [folder = folder_of(id)] { VolumeTree::remove(folder); });
-  return !ids.empty();
+}
+
+bool Mounts::make_disk_room(std::uint64_t bytes) {
+  const std::uint64_t room = core_.inventory().disk_room_bytes();
+  const bool has_freed = bytes > room && table_.end_previous_for_room(bytes - room);
+  remove_previous_trees();
+  return has_freed;
 }
 
 void Mounts::mark_missing() {
@@ -368,7 +373,10 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   };
   const asio::any_io_executor executor =
       threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
+  const std::uint64_t room = core_.inventory().disk_room_bytes();
   VolumeTree::Outcome outcome = co_await result_on(executor, job);
+  if (is_new && outcome.unplanned_bytes > room)
+    outcome.problem = room_problem(core_.inventory(), 0, outcome.unplanned_bytes);
   // Another job has dropped a damaged blob meanwhile. The tree may have that file or its
   // replacement.
   const bool has_lost = is_new && all().contains(id) && !all().at(id).lost.empty();
@@ -602,6 +610,31 @@ void Mounts::note_lost(const Digest& digest) {
   }
 }
 
+asio::awaitable<std::set<Digest>> Mounts::check_copies(Digest manifest) {
+  std::map<std::string, VolumeTree> trees;
+  for (const auto& [id, volume] : all()) {
+    if (!volume.ready_at || volume.snapshots.empty()) continue;
+    const Snapshot& first = *volume.snapshots.front();
+    if (!first.files.empty() && first.files.front().digest == manifest && Publication::of(first))
+      trees.emplace(id, volume_tree(id));
+  }
+  const auto sound_inodes = std::make_shared<std::set<std::uint64_t>>();
+  std::set<Digest> damaged;
+  for (const auto& entry : trees) {
+    const std::function<std::set<Digest>()> job = [tree = entry.second, sound_inodes] {
+      return tree.damaged_copies(*sound_inodes);
+    };
+    const std::set<Digest> blobs = co_await result_on(threads(Pool::copies), job);
+    if (blobs.empty() || !all().contains(entry.first)) continue;
+    logger(LogModule::cache)
+        .error("files in {} have wrong bytes; they are repaired from the cache",
+               loggable(all().at(entry.first).record.directory));
+    for (const Digest& blob : blobs) mark_lost(entry.first, blob);
+    damaged.insert(blobs.begin(), blobs.end());
+  }
+  co_return damaged;
+}
+
 asio::awaitable<void> Mounts::repair(std::string id) {
   if (!all().contains(id)) co_return;
   std::set<Digest> back;
@@ -660,7 +693,7 @@ asio::awaitable<void> Mounts::run_upkeep() {
 
 void Mounts::upkeep() {
   table_.touch_unknown_trees(core_.now());
-  remove_previous_trees(core_.inventory().spare_disk_bytes() == 0);
+  make_disk_room(1);
   if (!all().empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
 }
 

@@ -74,10 +74,14 @@ class Mounts {
   boost::asio::awaitable<void> sweep();
   /// See Inventory::on_blob_changed().
   void blob_changed(const Digest& digest) {
-    if (table_.blob_changed(digest)) remove_previous_trees(false);
+    if (table_.blob_changed(digest)) remove_previous_trees();
   }
-  /// Frees the room of all trees of released volumes. @return whether there was one
-  bool drop_previous_trees() { return remove_previous_trees(true); }
+  /// Deletes trees of released volumes if `bytes` fit onto the disk without them. @return whether
+  /// it has
+  bool make_disk_room(std::uint64_t bytes);
+  /// Hashes the copied files of a publication's mounts, and has the damaged ones repaired.
+  /// @return the blobs of those
+  boost::asio::awaitable<std::set<Digest>> check_copies(Digest manifest);
   /// Names who is asked to fetch damaged files again that no node holds.
   using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
   void on_refetch(Refetch refetch) { refetch_ = std::move(refetch); }
@@ -115,7 +119,7 @@ class Mounts {
   }
   /// @return false if the folder is not that of a previous tree
   bool restore_previous(const std::string& id, Snapshots& snapshots);
-  bool remove_previous_trees(bool needs_all_room);
+  void remove_previous_trees();
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
   /// An empty file that says that the volume's copy of the blob may be wrong.
   [[nodiscard]] std::string mark_of(const std::string& id, const Digest& blob) const {

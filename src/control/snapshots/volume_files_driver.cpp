@@ -71,7 +71,8 @@ int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
   times.modified_ns = status.st_mtim.tv_nsec;
   const bool is_marked = times.is_unchanged() && (status.st_mode & 0777) == mode;
   const bool is_copy = file.offset || (file.is_executable && status.st_ino != inode_of(file.blob));
-  // No scrub reads a copy, and a damaged program may do any harm before the scrub comes.
+  // A copy has no reader that checks it, and a damaged program may do any harm before the scrub
+  // comes.
   if (is_marked && !hashes_all_ && !is_copy && file.is_executable != true) return 0;
   const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!opened.is_open()) return errno;

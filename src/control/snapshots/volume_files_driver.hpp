@@ -36,8 +36,10 @@ class VolumeFiles {
   [[nodiscard]] int verify(const VolumeFile& file, const std::string& path) const;
   [[nodiscard]] static int write_text(const std::string& path, std::string_view text);
 
- private:
+  /// 0 if the cache has no such file.
   [[nodiscard]] std::uint64_t inode_of(const Digest& blob) const;
+
+ private:
   /// EBUSY if other trees show the blob with another mode.
   [[nodiscard]] int link_blob(const VolumeFile& file, const std::string& path) const;
   [[nodiscard]] int copy_blob(const VolumeFile& file, const std::string& path) const;

@@ -102,10 +102,13 @@ std::optional<VolumeTable::Verdict> VolumeTable::confirm(const std::string& id,
                                                          const std::string& kind) {
   Volume* volume = find(id);
   if (volume == nullptr || volume->is_unmounted) return std::nullopt;
-  if (std::exchange(volume->replaces, false) && volume->record.kind.empty()) {
+  // A switch back reuses a volume that another mount has kept.
+  const bool is_switch = volume->record.kind.empty() || !volume->replaced_by.empty();
+  if (std::exchange(volume->replaces, false) && is_switch) {
+    volume->replaced_by.clear();
     for (auto& [other_id, other] : volumes_) {
-      if (is_attached(other_id) && !is_attached(other.replaced_by) &&
-          other.record.user == volume->record.user &&
+      if (other_id != id && is_attached(other_id) && !is_attached(other.replaced_by) &&
+          (!volume->record.user || other.record.user == volume->record.user) &&
           other.is_at(volume->record.directory, volume->site == id ? "" : volume->site))
         other.replaced_by = id;
     }
@@ -222,11 +225,31 @@ bool VolumeTable::blob_changed(const Digest& blob) {
   return ends_one;
 }
 
-std::vector<std::string> VolumeTable::take_ended_previous(bool needs_all_room) {
+bool VolumeTable::end_previous_for_room(std::uint64_t bytes) {
+  // Replaced trees go before those that a container may use, and large ones first.
+  std::set<std::tuple<bool, std::uint64_t, std::string>, std::greater<>> order;
+  for (const auto& [id, tree] : previous_) {
+    const TreeSpace space =
+        tree.snapshots.empty() ? TreeSpace() : tree_space_of(*tree.snapshots.front());
+    order.emplace(!tree.successor.empty(), space.shared + space.own, id);
+  }
+  // Each is taken out for the count, because shared copies are freed with their last tree.
+  std::map<std::string, PreviousTree> taken;
+  std::uint64_t freed = 0;
+  for (auto next = order.begin(); next != order.end() && freed < bytes; ++next) {
+    const auto tree = taken.insert(previous_.extract(std::get<std::string>(*next))).position;
+    freed += bytes_of_further_trees(tree->second.snapshots);
+  }
+  const bool is_enough = !taken.empty() && freed >= bytes;
+  for (auto& [id, tree] : taken) tree.is_dropped = tree.is_dropped || is_enough;
+  previous_.merge(taken);
+  return is_enough;
+}
+
+std::vector<std::string> VolumeTable::take_ended_previous() {
   std::vector<std::string> ids;
   for (const auto& [id, tree] : previous_) {
-    if (needs_all_room || tree.is_dropped ||
-        (!tree.successor.empty() && !is_attached(tree.successor)))
+    if (tree.is_dropped || (!tree.successor.empty() && !is_attached(tree.successor)))
       ids.push_back(id);
   }
   for (const std::string& id : ids)
@@ -241,7 +264,7 @@ bool VolumeTable::is_attached(const std::string& id) const {
 }
 
 std::string VolumeTable::tree_with_copies(const Snapshot& snapshot, const std::string& own) const {
-  if (tree_space_of(snapshot).shared == 0) return {};
+  if (!Publication::of(snapshot)) return {};
   const auto has_manifest = [&snapshot](const std::vector<SnapshotPtr>& its) {
     return !its.empty() && Publication::of(*its.front()) &&
            its.front()->files.front().digest == snapshot.files.front().digest;

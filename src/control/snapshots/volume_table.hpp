@@ -132,8 +132,11 @@ class VolumeTable {
   void add_previous(const std::string& id, PreviousTree tree);
   /// See Inventory::on_blob_changed(). @return true if a previous tree has to end
   bool blob_changed(const Digest& blob);
-  /// Forgets and returns the previous trees whose time is over, or whose room is needed.
-  [[nodiscard]] std::vector<std::string> take_ended_previous(bool needs_all_room = false);
+  /// Ends as many previous trees as it takes to free `bytes` of the disk. Ends none, and returns
+  /// false, if all of them are not enough.
+  bool end_previous_for_room(std::uint64_t bytes);
+  /// Forgets and returns the previous trees that have ended.
+  [[nodiscard]] std::vector<std::string> take_ended_previous();
   /// @return whether that is a change
   bool set_lost(const std::string& id, const Digest& blob, bool is_lost);
 

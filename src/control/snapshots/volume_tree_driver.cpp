@@ -188,6 +188,22 @@ VolumeTree::Outcome VolumeTree::add_missing(const VolumeLayout& layout,
   return outcome;
 }
 
+std::set<Digest> VolumeTree::damaged_copies(std::set<std::uint64_t>& sound_inodes) const {
+  const VolumeLayout layout = read_layout();
+  std::set<Digest> blobs;
+  for (const VolumeFile& file : layout.files) {
+    const std::string path = root_ + "/" + file.path;
+    struct stat status {};
+    if (file.size == 0 || ::lstat(path.c_str(), &status) != 0 ||
+        sound_inodes.contains(status.st_ino) || status.st_ino == files_.inode_of(file.blob))
+      continue;
+    const int error = files_.verify(file, path);
+    if (error == 0) sound_inodes.insert(status.st_ino);
+    if (error == EBADMSG) blobs.insert(file.blob);
+  }
+  return blobs;
+}
+
 VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
   const VolumeLayout layout = read_layout();
   Outcome outcome{layout.problem};
@@ -198,6 +214,7 @@ VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
   ::mkdir(folder.c_str(), 0700);
   for (const VolumeFile& file : layout.files) {
     if (!blobs.contains(file.blob)) continue;
+    if (file.offset && files_.rewrite(file, root_ + "/" + file.path) == 0) continue;
     const std::string parent = std::filesystem::path(file.path).parent_path();
     int number = files_.place(file, staged, {{}, "", folder}).error;
     if (selinux_label_of(root_) == container_label) set_container_label(staged);

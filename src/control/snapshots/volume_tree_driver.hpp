@@ -46,7 +46,11 @@ class VolumeTree {
   /// @param sibling  empty, or the root of a tree of the same manifest, whose copies it shares
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign,
                               const std::string& sibling) const;
-  /// Replaces the files of these blobs by the cache's present ones.
+  /// The blobs of the copied files whose bytes are wrong.
+  /// @param sound_inodes  are not read, and get those that it has verified
+  [[nodiscard]] std::set<Digest> damaged_copies(std::set<std::uint64_t>& sound_inodes) const;
+  /// Replaces the files of these blobs by the cache's present ones. A copy is repaired in place,
+  /// because other trees share it.
   [[nodiscard]] Outcome relink(const std::set<Digest>& blobs) const;
   /// The same, but the files keep their inodes.
   [[nodiscard]] Outcome rewrite(const std::set<Digest>& blobs) const;

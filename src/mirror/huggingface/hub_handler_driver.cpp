@@ -24,8 +24,10 @@ namespace asio = boost::asio;
 
 /// huggingface_hub waits 10 s for a HEAD, and then uses its own cache or asks again.
 constexpr Duration hub_head_patience = std::chrono::seconds(9);
-/// It neither times API calls out nor repeats them. A download that stalls it resumes by itself,
-/// whereas version 0.36 fails for good if the connection is closed.
+/// How much of that a new download may wait for an earlier one with wrong bytes to give up.
+constexpr Duration restart_patience = std::chrono::seconds(8);
+/// huggingface_hub neither times API calls out nor repeats them. A download that stalls it resumes
+/// by itself, whereas version 0.36 fails for good if the connection is closed.
 constexpr Duration hub_patience = std::chrono::seconds(70);
 /// A range up to this size is fetched before the rest of its file.
 constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
@@ -137,7 +139,7 @@ class HubExchange final : private BlobAnswer {
         request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
       co_return begin_without_body(304, file_.size);
     if (request.is_head()) {
-      if (has_wrong_ranges()) unproven_.restart(download_key());
+      if (has_wrong_ranges()) co_await begin_again();
       const bool hides_size = size_rule == HubSizeRule::hidden;
       co_return begin_without_body(200, hides_size ? std::nullopt : std::optional(file_.size));
     }
@@ -172,22 +174,38 @@ class HubExchange final : private BlobAnswer {
     return !unproven_.is_empty() && unproven_.has(download_key()) && is_tainted();
   }
 
+  asio::awaitable<void> begin_again() {
+    for (Duration left = restart_patience; left > Duration::zero();) {
+      const Duration wait = std::min(left, unproven_.time_to_quiet(steady_now(), download_key()));
+      if (wait == Duration::zero()) break;
+      co_await sleep_for(wait);
+      left -= wait;
+    }
+    unproven_.restart(download_key());
+  }
+
   /// Refuses a range that may complete a file of which the client has wrong bytes.
   asio::awaitable<void> send_checked(content::BlobReader* reader, std::optional<ByteRange> range) {
     const bool is_part = range && range->size() < file_.size;
     if (has_wrong_ranges()) {
-      if (!is_part) unproven_.restart(download_key());
-      if (is_part && !unproven_.admits(steady_now(), download_key(), range->first))
+      using Verdict = UnprovenRanges::Verdict;
+      const Verdict verdict = is_part ? unproven_.judge(steady_now(), download_key(), range->first,
+                                                        range->last + 1 == file_.size)
+                                      : Verdict::begins_again;
+      if (verdict == Verdict::begins_again) co_await begin_again();
+      if (verdict == Verdict::refuse)
         co_return co_await refuse(502, {},
                                   "waggle: earlier ranges of this file had wrong bytes; delete the "
                                   "partial file, and download it again");
     }
-    const auto known = is_part && file_.digest ? store_.known(*file_.digest) : std::nullopt;
+    const auto known = file_.digest ? store_.known(*file_.digest) : std::nullopt;
     const bool is_unproven =
-        is_part && (!known || known->source != content::Source::local) && !is_tainted();
-    if (is_unproven) unproven_.begin(steady_now(), download_key());
+        file_.digest && (!known || known->source != content::Source::local) && !is_tainted();
+    const auto first = is_part ? std::optional(range->first) : std::nullopt;
+    if (is_unproven) unproven_.begin(steady_now(), download_key(), first);
     co_await send_blob(reader, file_.size, range);
-    if (is_unproven && !served_.cut) unproven_.complete(download_key(), range->first);
+    if (is_unproven)
+      unproven_.end(steady_now(), download_key(), served_.cut ? std::nullopt : first);
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include "base/time.hpp"
@@ -17,40 +18,63 @@ class UnprovenRanges {
  public:
   /// Longer than the retries of any known client.
   static constexpr Duration remembered_for = std::chrono::minutes(10);
+  /// A client that has been silent for this long has given up. hf_transfer retries within a second.
+  static constexpr Duration quiet_time = std::chrono::seconds(2);
   static constexpr std::size_t files_max = 1024;
   static constexpr std::size_t starts_max = 64;
 
-  /// Call it before the first byte of a range leaves unproven.
-  void begin(TimePoint now, const std::string& key) {
+  enum class Verdict : std::uint8_t { serve, refuse, begins_again };
+
+  /// Call it before the first byte of a response leaves unproven.
+  /// @param first  the range's offset; nullopt for the whole file
+  void begin(TimePoint now, const std::string& key, std::optional<std::uint64_t> first) {
     if (files_.size() >= files_max && !files_.contains(key))
       files_.erase(std::ranges::min_element(files_, {},
                                             [](const auto& file) { return file.second.read_at; }));
-    files_[key].read_at = now;
+    File& file = files_[key];
+    file.read_at = file.active_at = now;
+    if (!first) return;
+    file.has_ranges = true;
+    file.starts.erase(*first);
   }
-  /// The client has all of that range, so no retry asks for it again.
-  void complete(const std::string& key, std::uint64_t first) {
+  /// @param complete  the offset of a range that the client now has, so that no retry asks for it
+  void end(TimePoint now, const std::string& key, std::optional<std::uint64_t> complete) {
+    const auto found = files_.find(key);
+    if (found == files_.end()) return;
+    File& file = found->second;
+    file.read_at = file.active_at = now;
+    if (complete) file.starts.insert(*complete);
+    if (file.starts.size() > starts_max) file.starts.erase(std::prev(file.starts.end()));
+  }
+
+  /// For a range of a tainted file. @pre has(key)
+  [[nodiscard]] Verdict judge(TimePoint now, const std::string& key, std::uint64_t first,
+                              bool reaches_end) {
+    File& file = files_.at(key);
+    if (now - file.read_at >= remembered_for || file.starts.contains(first))
+      return Verdict::begins_again;
+    // A whole response is cut before its end, so only the last range can complete it.
+    if (!file.has_ranges && !reaches_end) return Verdict::serve;
+    file.active_at = now;
+    return Verdict::refuse;
+  }
+  /// How long a new download should wait, so that it does not lift the refusal for an earlier one.
+  [[nodiscard]] Duration time_to_quiet(TimePoint now, const std::string& key) const {
     const auto file = files_.find(key);
-    if (file != files_.end() && file->second.starts.size() < starts_max)
-      file->second.starts.insert(first);
+    if (file == files_.end() || !file->second.has_ranges) return Duration::zero();
+    return std::max(Duration::zero(), file->second.active_at + quiet_time - now);
   }
-  /// For a tainted file: a HEAD, or a GET that starts over, begins a new download.
+  /// A new download of a tainted file begins.
   void restart(const std::string& key) { files_.erase(key); }
-  /// For a tainted file: false if the range may continue a download that has wrong bytes.
-  [[nodiscard]] bool admits(TimePoint now, const std::string& key, std::uint64_t first) {
-    const auto file = files_.find(key);
-    if (file != files_.end() && now - file->second.read_at < remembered_for &&
-        !file->second.starts.contains(first))
-      return false;
-    restart(key);
-    return true;
-  }
   [[nodiscard]] bool is_empty() const { return files_.empty(); }
   [[nodiscard]] bool has(const std::string& key) const { return files_.contains(key); }
 
  private:
   struct File {
     TimePoint read_at;
-    std::set<std::uint64_t> starts;  ///< of the first complete ranges
+    TimePoint active_at;  ///< also of refusals
+    bool has_ranges = false;
+    std::set<std::uint64_t> starts{0};  ///< offsets that only a new download asks for
   };
   std::map<std::string, File> files_;
 };

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -55,6 +56,29 @@ bool belongs_to_stranger(int parent, int staging) {
          ::fstat(staging, &inner) == 0 && inner.st_uid != ::geteuid();
 }
 
+bool has_entry(int directory, const std::string& name) {
+  struct stat status {};
+  return ::fstatat(directory, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/// Also replaces an empty directory. @return 0 or an errno
+int move_entry(int from, const std::string& key, int to, const std::string& name) {
+  const auto move = [&] { return ::renameat(from, key.c_str(), to, name.c_str()) == 0; };
+  return move() || (errno == EISDIR && ::unlinkat(to, name.c_str(), AT_REMOVEDIR) == 0 && move())
+             ? 0
+             : errno;
+}
+
+/// What a new file inherits from its directory: the group and the default ACL.
+std::pair<std::optional<gid_t>, std::string> inheritance_of(int directory) {
+  struct stat status {};
+  const bool has_group = ::fstat(directory, &status) == 0 && (status.st_mode & S_ISGID) != 0;
+  std::array<char, 4096> acl{};
+  const ssize_t size = ::fgetxattr(directory, "system.posix_acl_default", acl.data(), acl.size());
+  return {has_group ? std::optional(status.st_gid) : std::nullopt,
+          std::string(acl.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0)))};
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the paths that were staged
 void remove_staged(int parent, const char* name) {
   if (::unlinkat(parent, name, 0) == 0) return;
@@ -82,13 +106,19 @@ ModelResult<TreeWriter> TreeWriter::open(const std::string& target, TreeOptions 
   if (!error && fs::exists(path, error)) return open_below(path, "", std::move(options));
   if (!error) fs::create_directories(path.parent_path(), error);
   if (error) return file_error("create", target, error.value());
-  return open_below(path.parent_path(), path.filename(), std::move(options));
+  return open_unchecked(path.parent_path(), path.filename(), std::move(options));
 }
 
 ModelResult<TreeWriter> TreeWriter::open_below(const std::string& root, const std::string& relative,
                                                TreeOptions options) {
   if (!relative.empty() && !is_safe_path(relative))
     return ModelError{quote_name(relative) + " is not a plain path below " + quote_name(root)};
+  return open_unchecked(root, relative, std::move(options));
+}
+
+ModelResult<TreeWriter> TreeWriter::open_unchecked(const std::string& root,
+                                                   const std::string& relative,
+                                                   TreeOptions options) {
   TreeWriter directory;
   directory.options_ = std::move(options);
   directory.shown_ = relative.empty() ? root : (std::filesystem::path(root) / relative).string();
@@ -100,6 +130,7 @@ ModelResult<TreeWriter> TreeWriter::open_below(const std::string& root, const st
   directory.parent_ = open_directory_of(base.get(), relative, &parents);
   if (!directory.parent_.is_open()) return file_error("create", directory.shown_);
   if (const auto locked = directory.lock_staging(); !locked) return locked.error();
+  directory.leftovers_ = std::make_unique<Leftovers>(directory.staging_.get());
   return directory;
 }
 
@@ -118,12 +149,31 @@ std::string TreeWriter::staging_path() const {
   return ((target_.is_open() ? target : target.parent_path()) / staging_name()).string();
 }
 
+void TreeWriter::choose_staging_name(const std::string& usual) {
+  const std::string own = usual + "-" + std::to_string(::geteuid());
+  options_.staging_name = own;
+  if (has_entry(staging_parent(), staging_name())) return;
+  options_.staging_name = usual;
+  const Descriptor staging(::openat(staging_parent(), staging_name().c_str(), directory_flags));
+  if (staging.is_open() ? belongs_to_stranger(staging_parent(), staging.get()) : errno == EACCES)
+    options_.staging_name = own;
+}
+
+void TreeWriter::rename_staging() {
+  const std::string old_name = staging_name();
+  options_.staging_name += "-moved";
+  remove_staged(staging_parent(), staging_name().c_str());
+  ::renameat(staging_parent(), old_name.c_str(), staging_parent(), staging_name().c_str());
+}
+
 ModelResult<void> TreeWriter::lock_staging() {
+  const std::string usual = options_.staging_name;
   // Each attempt starts afresh: the other writer creates the target and removes its staging.
   for (bool has_waited = false;
        !options_.hashing.is_cancelled || !options_.hashing.is_cancelled();) {
     target_.reset(::openat(parent_.get(), name_.c_str(), directory_flags));
     if (!target_.is_open() && errno != ENOENT) return file_error("open", shown_);
+    choose_staging_name(usual);
     const std::string name = staging_name();
     if (::mkdirat(staging_parent(), name.c_str(), 0700) != 0 && errno != EEXIST)
       return file_error(target_.is_open() ? "write in" : "create", shown_);
@@ -201,6 +251,7 @@ ModelResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
   const auto directory = open_parent(file);
   if (!directory) return directory.error();
   const std::string key = staged_key(file);
+  leftovers_->claim(key);
   if (directory->is_open()) {
     const int flags = existing_file_flags & ~(options_.keeps_right_links ? O_NOFOLLOW : 0);
     const Descriptor existing(::openat(directory->get(), last_segment(file.path).c_str(), flags));
@@ -208,6 +259,9 @@ ModelResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
       ::unlinkat(staging_.get(), key.c_str(), 0);
       return State::present;
     }
+    // Found only during the renames, this would leave a mix of two versions.
+    if (::faccessat(directory->get(), ".", W_OK, 0) != 0)
+      return file_error("write", shown_ + "/" + file.path);
   }
   const Descriptor staged(::openat(staging_.get(), key.c_str(), existing_file_flags));
   return has_content(staged.get(), file, options_.hashing) ? State::present : State::missing;
@@ -217,6 +271,7 @@ ModelResult<StagedFile> TreeWriter::begin(const TreeFile& file) const {
   if (file.hash.empty())
     return ModelError{"the Hub gives no hash for " + quote_name(file.path) + "; is it gated?"};
   const std::string key = staged_key(file);
+  leftovers_->make_room(key, file.size);
   const std::string name = key + ".part";
   constexpr int flags = O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
   const mode_t mode = options_.rights.mode & allowed_mode(file);
@@ -265,6 +320,7 @@ ModelResult<void> TreeWriter::add_entry(const TreeFile& entry) const {
   if (const auto parent = open_parent(entry); !parent) return parent.error();
   if (entry.kind == TreeFile::Kind::directory) return {};
   const std::string key = staged_key(entry);
+  leftovers_->claim(key);
   ::unlinkat(staging_.get(), key.c_str(), 0);
   if (::symlinkat(entry.target.c_str(), staging_.get(), key.c_str()) != 0)
     return file_error("make the symbolic link", shown_ + "/" + entry.path);
@@ -275,6 +331,7 @@ ModelResult<std::string> TreeWriter::add_entries(std::span<const TreeFile> entri
   const TreeRights& rights = options_.rights;
   std::string closed = rights.admits_readers(target_.get()) ? "" : shown_;
   for (const TreeFile& entry : entries) {
+    if (entry.path == options_.staging_name) rename_staging();
     if (const auto added = add_entry(entry); !added) return added.error();
     if (entry.kind != TreeFile::Kind::directory) continue;
     lists_directories_ = true;
@@ -288,7 +345,43 @@ ModelResult<std::string> TreeWriter::add_entries(std::span<const TreeFile> entri
   return {boost::system::in_place_value, closed.empty() ? "" : warning};
 }
 
+ModelResult<void> TreeWriter::recreate(const TreeFile& file, int directory) const {
+  const std::string key = staged_key(file);
+  const std::string name = last_segment(file.path);
+  const std::string complete = options_.staging_name + "-" + key;
+  const std::string partial = complete + ".part";
+  const auto failure = [&] { return file_error("write", shown_ + "/" + file.path); };
+  const auto make = [&]() -> ModelResult<void> {
+    if (file.kind == TreeFile::Kind::link)
+      return ::symlinkat(file.target.c_str(), directory, complete.c_str()) == 0
+                 ? ModelResult<void>()
+                 : failure();
+    const Descriptor source(::openat(staging_.get(), key.c_str(), existing_file_flags));
+    Descriptor target(::openat(directory, partial.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
+                               options_.rights.mode & allowed_mode(file)));
+    if (!target.is_open() || !options_.rights.apply(target.get(), allowed_mode(file)))
+      return failure();
+    StagedFile copy(file, directory, complete, std::move(target), {});
+    ModelResult<void> written = copy.restart(StagedFile::Check::never);
+    if (written) written = copy.append(source.get(), 0, file.size);
+    return written ? copy.finish() : written;
+  };
+  const auto clean_up = [&] {
+    ::unlinkat(directory, partial.c_str(), 0);
+    ::unlinkat(directory, complete.c_str(), 0);
+  };
+  clean_up();
+  ModelResult<void> made = make();
+  if (made) ::unlinkat(directory, name.c_str(), AT_REMOVEDIR);
+  if (made && ::renameat(directory, complete.c_str(), directory, name.c_str()) != 0)
+    made = failure();
+  clean_up();
+  if (made) ::unlinkat(staging_.get(), key.c_str(), 0);
+  return made;
+}
+
 ModelResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int root) const {
+  const auto inheritance = inheritance_of(root);
   for (const TreeFile& file : files) {
     if (!stays_in_tree(file.path)) return ModelError{quote_name(file.path) + " is not a safe path"};
     const std::string name = last_segment(file.path);
@@ -300,16 +393,15 @@ ModelResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int ro
       if (open_directory_of(directory.get(), name + "/", &options_.rights).is_open()) continue;
       return file_error("create", shown);
     }
-    const auto move = [&] {
-      return ::renameat(staging_.get(), staged_key(file).c_str(), directory.get(), name.c_str()) ==
-             0;
-    };
-    if (move()) continue;
-    if (errno == EISDIR && ::unlinkat(directory.get(), name.c_str(), AT_REMOVEDIR) == 0 && move())
+    const bool inherits_others = target_.is_open() && file.modified_seconds &&
+                                 inheritance_of(directory.get()) != inheritance;
+    const std::string key = staged_key(file);
+    const int error =
+        inherits_others ? EXDEV : move_entry(staging_.get(), key, directory.get(), name);
+    if (error == 0 || (!has_entry(staging_.get(), key) && has_entry(directory.get(), name)))
       continue;
-    const bool is_in_place =
-        errno == ENOENT && ::faccessat(directory.get(), name.c_str(), F_OK, 0) == 0;
-    if (!is_in_place) return file_error("write", shown);
+    if (error != EXDEV) return file_error("write", shown, error);
+    if (auto made = recreate(file, directory.get()); !made) return made;
   }
   return {};
 }

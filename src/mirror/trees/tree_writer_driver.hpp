@@ -12,12 +12,17 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
+#include "mirror/trees/leftovers_driver.hpp"
 #include "mirror/trees/staged_file_driver.hpp"
 #include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::mirror {
+
+/// Part of the name of every staging directory.
+inline constexpr const char* staging_mark = ".waggle-partial";
 
 struct TreeOptions {
   TreeRights rights{};
@@ -29,7 +34,7 @@ struct TreeOptions {
   /// Called once if another writer has the target and this one starts to wait for it.
   std::function<void()> on_wait{};
   /// Writers with different names do not wait for each other.
-  std::string staging_name = ".waggle-partial";
+  std::string staging_name = staging_mark;
 };
 
 /// The const members may run on several threads at once, for different files.
@@ -75,7 +80,14 @@ class TreeWriter {
 
  private:
   TreeWriter() = default;
+  [[nodiscard]] static ModelResult<TreeWriter> open_unchecked(const std::string& root,
+                                                              const std::string& relative,
+                                                              TreeOptions options);
+  /// Takes a name with the user's id if another user has the usual one.
+  void choose_staging_name(const std::string& usual);
   [[nodiscard]] ModelResult<void> lock_staging();
+  /// For a tree that has an entry with the staging directory's name.
+  void rename_staging();
   [[nodiscard]] int staging_parent() const { return (target_.is_open() ? target_ : parent_).get(); }
   [[nodiscard]] std::string staging_name() const;
   [[nodiscard]] std::string staged_key(const TreeFile& file) const;
@@ -84,6 +96,8 @@ class TreeWriter {
   /// True if the target's file will do. It then gets the time that a new one would have.
   [[nodiscard]] bool keep_existing(int existing, const TreeFile& file) const;
   [[nodiscard]] ModelResult<void> add_entry(const TreeFile& entry) const;
+  /// Puts a staged entry in place where a rename will not do.
+  [[nodiscard]] ModelResult<void> recreate(const TreeFile& file, int directory) const;
   [[nodiscard]] ModelResult<void> move_files(std::span<const TreeFile> files, int root) const;
 
   TreeOptions options_;
@@ -92,6 +106,7 @@ class TreeWriter {
   std::string name_;   ///< of the target in its parent
   Descriptor target_;  ///< not open if the target does not exist
   Descriptor staging_;
+  std::unique_ptr<Leftovers> leftovers_;
   bool lists_directories_ = false;
 };
 

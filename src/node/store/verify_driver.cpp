@@ -63,6 +63,10 @@ struct VerifyDriver::State {
     for (const Blob& blob : blobs) {
       co_await check_one(self, blob.digest, ns_per_byte, pass);
       if (!self->goes_on(pass)) co_return;
+      if (!self->callbacks.check_copies) continue;
+      const std::set<Digest> damaged = co_await self->callbacks.check_copies(blob.digest);
+      if (!self->goes_on(pass)) co_return;
+      for (const Digest& source : damaged) self->info.rotten.push_back(source.to_string());
     }
     self->info.running = false;
   }

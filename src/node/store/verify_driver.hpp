@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 namespace waggle::node {
@@ -31,6 +32,9 @@ class VerifyDriver {
     /// Its bytes are not its digest's: to be withdrawn, deleted and counted.
     std::function<void(const Digest&, const cache::BlobFile&)> rotten;
     std::function<bool(const Digest&)> is_stored;  ///< the own store's catalog lists it
+    /// Optional. Verifies the copied files of the mounts that have this manifest. Returns the blobs
+    /// of damaged ones.
+    std::function<boost::asio::awaitable<std::set<Digest>>(const Digest&)> check_copies{};
   };
   /// @param payload  outlives the object
   VerifyDriver(boost::asio::any_io_executor executor, PayloadDriver& payload, Callbacks callbacks);

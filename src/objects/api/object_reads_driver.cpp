@@ -522,6 +522,8 @@ bool ObjectReads::has_packs(std::string_view bucket) const {
 
 ObjectRecords& ObjectReads::records() { return shared_.records(); }
 
+void ObjectReads::expect_room() { shared_.fetches().forget_refusal(); }
+
 asio::awaitable<void> ObjectReads::flush() { return shared_.records().cache().flush(); }
 
 }  // namespace waggle::mirror::s3

@@ -109,6 +109,9 @@ class ObjectReads {
   [[nodiscard]] bool has_packs(std::string_view bucket) const;
   /// Returns when the descriptions and small objects that were read so far are on disk.
   boost::asio::awaitable<void> flush();
+  /// For a job that has reserved room: its segments are stored even if the cache was full a moment
+  /// ago.
+  void expect_room();
 
  private:
   boost::asio::awaitable<void> serve_local(Call* call);

@@ -33,6 +33,8 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     return true;
   }
 
+  void give_way() override { core_.give_way(deps_.core.now()); }
+
   void blob_changed(const Digest& digest) override {
     core_.blob_changed(digest);
     blobs_.blob_changed();
@@ -109,6 +111,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     const WarmOptions& options = request_.options;
     JobCore::Need need{round_id_ + (options.mount ? " mount" : ""),
                        current().other_missing_bytes()};
+    need.is_temporary = !options.pin && !options.mount;
     // With segments and metadata.
     const auto can_store = [&inventory, bytes = core_.missing_bytes(need)] {
       return bytes == 0 || inventory.can_make_room(2 * bytes + 16 * limits::MiB);
@@ -119,10 +122,15 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       if (auto trouble = builder->check_user_quota(*version, bytes)) co_return trouble;
       if (bytes > 0 && deps_.core.is_paused()) co_return std::string(paused_refusal);
       need.tree_bytes = builder->tree_bytes(version->outline);
+      if (core_.keeps_blobs() && bytes + need.tree_bytes > inventory.room_bytes() &&
+          bytes <= inventory.catalog().quota_bytes())
+        deps_.make_copies_give_way();
       const JobTable::Admission admission = core_.admit(need);
       if (admission == JobTable::Admission::fetch) break;
       if (admission == JobTable::Admission::no_room) {
-        if (bytes <= inventory.quota_room_bytes() && deps_.mounts.drop_previous_trees()) continue;
+        if (bytes <= inventory.quota_room_bytes() &&
+            deps_.mounts.make_disk_room(bytes + need.tree_bytes))
+          continue;
         co_return room_problem(inventory, bytes, need.tree_bytes);
       }
       const auto may_retry = [&] { return deps_.table.may_retry(options.job); };

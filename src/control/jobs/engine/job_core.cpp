@@ -55,6 +55,11 @@ void JobCore::hold_for(std::size_t file, const Digest& blob) {
   inventory_.hold(blob, cache::Hold::writer);
 }
 
+void JobCore::give_way(TimePoint now) {
+  room_bytes_ = 0;
+  release_files(now, 0, SIZE_MAX);
+}
+
 void JobCore::release_files(TimePoint now, std::size_t first, std::size_t end) {
   for (auto entry = passing_.lower_bound(first); entry != passing_.end() && entry->first < end;
        entry = passing_.erase(entry))
@@ -76,7 +81,8 @@ JobTable::Admission JobCore::admit(const Need& need) {
   if (need.tree_bytes > disk_room) return JobTable::Admission::no_room;
   const std::uint64_t bytes = missing_bytes(need);
   if (bytes == 0) return JobTable::Admission::fetch;
-  return table_.admit(id_, {need.version, bytes},
+  if (bytes > inventory_.catalog().quota_bytes()) return JobTable::Admission::no_room;
+  return table_.admit(id_, {need.version, bytes, need.is_temporary},
                       std::min(inventory_.quota_room_bytes(), disk_room - need.tree_bytes));
 }
 

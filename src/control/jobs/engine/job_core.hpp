@@ -32,6 +32,7 @@ class JobCore {
     std::string version;            ///< see JobTable::Need
     std::uint64_t other_bytes = 0;  ///< in the cache
     std::uint64_t tree_bytes = 0;   ///< on the disk, for a mount's copies and directories
+    bool is_temporary = false;      ///< see JobTable::Need
   };
 
   /// @param inventory, table  must outlive the object
@@ -47,6 +48,9 @@ class JobCore {
   void hold(const Digest& blob);
   /// The same, and otherwise for as long as the running file needs it.
   void hold_for(std::size_t file, const Digest& blob);
+  /// Ends the round's holds on blobs that only pass through the cache, because another job needs
+  /// their room.
+  void give_way(TimePoint now);
   /// The room that the round has yet to take in the cache.
   [[nodiscard]] std::uint64_t missing_bytes(const Need& need) const;
   /// Evicts nothing. After `wait`, ask again once JobTable::may_retry() is true.

@@ -103,6 +103,14 @@ class ModelSource final : public JobSource {
   }
 
  private:
+  [[nodiscard]] JobOutcome trouble_of(const Result<mirror::HubAnswer>& answer,
+                                      const mirror::HubRoute& route) const {
+    JobOutcome outcome = trouble_if(hub_problem(answer, route, deps_, request_.caller));
+    const bool may_pass = answer ? answer->record.status >= 500 : !request_.caller.is_offline;
+    if (outcome && may_pass) outcome->retry = Trouble::Retry::later;
+    return outcome;
+  }
+
   using Answer = Result<mirror::HubAnswer>;
 
   [[nodiscard]] const std::string& commit() const { return listed_.listing.commit; }
@@ -144,8 +152,7 @@ class ModelSource final : public JobSource {
     }
     if (!described && described.error() == mirror::MirrorError::not_stored)
       co_return job_.deps.why_not_kept(file.size);
-    if (auto trouble = trouble_if(hub_problem(described, route, deps_, request_.caller)))
-      co_return trouble;
+    if (auto trouble = trouble_of(described, route)) co_return trouble;
     const mirror::HubRecord& record = described->record;
     if (record.size != file.size) co_return "the Hub reports two different sizes for the file";
     if (file.size == 0) co_return co_await begin(fetch, file, sha256_of({}));
@@ -167,8 +174,7 @@ class ModelSource final : public JobSource {
 
   JobStep take_git_file(FileFetch* fetch, mirror::TreeFile file, Answer answer) {
     if (file.size == 0) co_return co_await begin(fetch, file, sha256_of({}));
-    if (auto trouble = trouble_if(hub_problem(answer, route_of(file), deps_, request_.caller)))
-      co_return trouble;
+    if (auto trouble = trouble_of(answer, route_of(file))) co_return trouble;
     if (answer->body->size() != file.size)
       co_return "the Hub reports two different sizes for the file";
     const Digest digest = answer->record.digest.value();

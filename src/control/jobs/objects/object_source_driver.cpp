@@ -50,11 +50,17 @@ class ObjectsSource final : public JobSource {
     if (job_.options.mount)
       whole_files_.find_earlier(name.is_url() ? name.shown() : "s3://" + name.bucket);
     std::vector<const mirror::SelectedObject*> unpacked;
+    std::set<std::pair<std::string_view, std::uint64_t>> contents;
     std::uint64_t bytes = 0;
     for (const mirror::SelectedObject& object : listing_.objects()) {
       if (job_.options.mount && whole_files_.take(listing_.file_of(object).hash, object.size))
         continue;
       if (!job_.options.mount && is_in_table(object.size)) continue;
+      // Equal objects share their blobs. A shorter ETag is no hash, but may be a time.
+      constexpr std::size_t md5_digits = 32;
+      if (!packs_->takes(object) && object.etag.size() >= md5_digits &&
+          !contents.emplace(object.etag, object.size).second)
+        continue;
       if (!packs_->takes(object)) unpacked.push_back(&object);
       bytes += packs_->takes(object) ? object.size : space_of(object.size);
     }
@@ -78,6 +84,7 @@ class ObjectsSource final : public JobSource {
   JobStep fetch(FileFetch* file) override {
     Reading reading{*file, listing_.objects()[file->index()]};
     reading.is_packed = file->is_first_attempt() && packs_->takes(reading.object);
+    if (job_.options.needs_cache()) reads_.expect_room();
     JobOutcome outcome = co_await open(&reading);
     if (!outcome && job_.options.mount) outcome = co_await make_whole(&reading);
     if (!outcome && !job_.options.mount && !file->is_needless())

@@ -1,6 +1,8 @@
 """A cluster is one client of the Hugging Face Hub: crowds, crashes, outages and rate limits."""
 
 import collections
+import contextlib
+import http.client
 import os
 import shutil
 import signal
@@ -249,3 +251,18 @@ def _(context):
     run(node, "warm", "hf:org/model")
     expect_equal([read(number).status for number in (1, 2, 3, 1)], [502] * 4, "the further ranges")
     expect(b"".join(read(number).body for number in range(4)) == content, "the second download")
+
+
+@case("a whole response that was cut for wrong bytes cannot be completed with a closed range, as aria2 asks for it")
+def _(context):
+    hub, content = MockHub(context.scratch), os.urandom(4 * MIB)
+    repo = hub.add("org/model", {"bad.bin": Lfs(content)})
+    [node] = context.cluster(hub, 1, hub.config()).nodes
+    hub.corrupt(repo.files()["bad.bin"], 5000, times=1)
+    url = file_url(node.huggingface, repo, "bad.bin")
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        http_get(url)
+    run(node, "warm", "hf:org/model")
+    expect_equal(http_get(url, {"Range": f"bytes={3 * MIB}-{4 * MIB - 1}"}).status, 502, "the rest")
+    expect(http_get(url, {"Range": "bytes=8-99"}).body == content[8:100], "another reader's range")
+    expect(http_get(url).body == content, "the second download")

@@ -93,3 +93,21 @@ def _(context):
     run(node, "mount", "hf:org/large", link, prefix=WITHOUT_RIGHT_TO_MOUNT)
     run(node, "umount", link)
     wait_for(lambda: not volumes(node), 20, "both trees are gone")
+
+
+@case("a damaged copy or bundle of a publication is repaired in all mounts, which go on sharing their files")
+def _(context):
+    needs_mounts()
+    source = JobSource(context, "a publication")
+    source.cluster.start()
+    node, content = source.node, source.add(30_000)
+    jobs = [source.job("mount", content) for _ in range(2)]
+    for job in jobs:
+        run(node, *job.words())
+    copy = next(pathlib.Path(node.config["node"]["data_dir"], "volumes").rglob("1.bin"))
+    for count, damage in ((2, lambda: flip_bit(copy, 100)), (4, lambda: decay(node, content[1]["1.bin"][:64]))):
+        damage()
+        run(node, "verify", status=1)
+        wait_for(lambda count=count: node.log().count("must open them again") >= count, 60, "both are repaired", every=0.2)
+        expect(all(job.written() == job.files for job in jobs), "the files are wrong")
+        expect(os.path.samefile(*(f"{job.directory}/1.bin" for job in jobs)), "each mount has its own copy")
