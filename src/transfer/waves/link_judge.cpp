@@ -2,6 +2,7 @@
 #include "transfer/waves/link_judge.hpp"
 
 #include <algorithm>
+#include "transfer/swarm/reader_set.hpp"
 
 namespace waggle::transfer {
 namespace {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <bit>
+#include "base/assert.hpp"
 
 namespace waggle::transfer {
 namespace {
