@@ -122,9 +122,11 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
               return content.provenance().of(digest).has(place);
             },
             [this] {
+              std::uint64_t bytes = 0;
               for (const auto& [id, worker] : workers_) {
-                if (const auto job = worker.lock()) job->give_way();
+                if (const auto job = worker.lock()) bytes += job->give_way();
               }
+              return bytes;
             }},
       pause_(std::make_unique<PauseControl>(content.state_writer(), core, content.activity(),
                                             config.node.data_dir + "/pause")) {

@@ -54,8 +54,8 @@ struct JobDeps {
   std::function<std::string(std::uint64_t)> why_not_kept;
   /// True if the place is known to have delivered all bytes of the blob.
   std::function<bool(const content::Place&, const Digest&)> has_delivered;
-  /// Calls CacheJob::give_way() of all jobs.
-  std::function<void()> make_copies_give_way;
+  /// Calls CacheJob::give_way() of all jobs, and returns the sum.
+  std::function<std::uint64_t()> make_copies_give_way;
 
   [[nodiscard]] BlobStorage storage_of(const Digest& digest) const;
   [[nodiscard]] bool is_here(const Digest& digest) const {
@@ -72,7 +72,7 @@ class CacheJob {
   /// late for that, or the job downloads nothing.
   virtual bool stop(const std::string& /*problem*/) { return false; }
   /// See JobCore::give_way().
-  virtual void give_way() {}
+  virtual std::uint64_t give_way() { return 0; }
   /// See Inventory::on_blob_changed().
   virtual void blob_changed(const Digest& /*digest*/) {}
 };

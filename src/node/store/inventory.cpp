@@ -272,8 +272,9 @@ void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
 
 void Inventory::disk_measured(std::uint64_t free_bytes) {
   // The bound keeps the sum from overflowing.
-  const std::uint64_t space =
-      std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes() + uncommitted_bytes_;
+  const std::uint64_t least = std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes();
+  // Some of the uncommitted bytes may not be on the disk yet, which must not pass for a gain.
+  const std::uint64_t space = std::clamp(disk_space_bytes_, least, least + uncommitted_bytes_);
   const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
   // Files that were just evicted may still be on the disk, so a loss must be measured twice.
   const bool has_evicted = std::exchange(measured_evictions_, evictions_) != evictions_;

@@ -33,7 +33,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     return true;
   }
 
-  void give_way() override { core_.give_way(deps_.core.now()); }
+  std::uint64_t give_way() override { return core_.give_way(deps_.core.now()); }
 
   void blob_changed(const Digest& digest) override {
     core_.blob_changed(digest);
@@ -117,14 +117,12 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       return bytes == 0 || inventory.can_make_room(2 * bytes + 16 * limits::MiB);
     };
     co_await blobs_.until(can_store, replicas_wait_max);
+    co_await wait_for_copies(core_.missing_bytes(need));
     while (!core_.has_failed()) {
       const std::uint64_t bytes = core_.missing_bytes(need);
       if (auto trouble = builder->check_user_quota(*version, bytes)) co_return trouble;
       if (bytes > 0 && deps_.core.is_paused()) co_return std::string(paused_refusal);
       need.tree_bytes = builder->tree_bytes(version->outline);
-      if (core_.keeps_blobs() && bytes + need.tree_bytes > inventory.room_bytes() &&
-          bytes <= inventory.catalog().quota_bytes())
-        deps_.make_copies_give_way();
       const JobTable::Admission admission = core_.admit(need);
       if (admission == JobTable::Admission::fetch) break;
       if (admission == JobTable::Admission::no_room) {
@@ -138,6 +136,20 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       need.other_bytes = current().other_missing_bytes();
     }
     co_return blobs_.stopped();
+  }
+
+  /// Waits while `bytes` fit only without the files that `get` and `--to` are reading.
+  asio::awaitable<bool> wait_for_copies(std::uint64_t bytes) {
+    return blobs_.until(
+        [this, bytes] {
+          const Inventory& inventory = deps_.core.inventory();
+          if (!core_.keeps_blobs() || bytes <= inventory.room_bytes() ||
+              bytes > inventory.catalog().quota_bytes())
+            return true;
+          const std::uint64_t held = deps_.make_copies_give_way();
+          return bytes <= inventory.room_bytes() || bytes > inventory.room_bytes() + held;
+        },
+        warm_stall_time_max);
   }
 
   void begin_files() {

@@ -55,9 +55,16 @@ void JobCore::hold_for(std::size_t file, const Digest& blob) {
   inventory_.hold(blob, cache::Hold::writer);
 }
 
-void JobCore::give_way(TimePoint now) {
+std::uint64_t JobCore::give_way(TimePoint now) {
   room_bytes_ = 0;
-  release_files(now, 0, SIZE_MAX);
+  std::uint64_t bytes = 0;
+  std::size_t first = 0;
+  for (const auto& [file, state] : open_) {
+    release_files(now, std::exchange(first, file + 1), file);
+    if (passing_.contains(file)) bytes += inventory_.space_of(sizes_[file]);
+  }
+  release_files(now, first, SIZE_MAX);
+  return bytes;
 }
 
 void JobCore::release_files(TimePoint now, std::size_t first, std::size_t end) {

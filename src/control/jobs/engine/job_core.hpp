@@ -50,7 +50,8 @@ class JobCore {
   void hold_for(std::size_t file, const Digest& blob);
   /// Ends the round's holds on blobs that only pass through the cache, because another job needs
   /// their room.
-  void give_way(TimePoint now);
+  /// @return the room of the files that are being read, which are held until they end
+  std::uint64_t give_way(TimePoint now);
   /// The room that the round has yet to take in the cache.
   [[nodiscard]] std::uint64_t missing_bytes(const Need& need) const;
   /// Evicts nothing. After `wait`, ask again once JobTable::may_retry() is true.

@@ -1,6 +1,7 @@
 """Jobs that fit only if the room is counted exactly, or if others give way."""
 
 import os
+import pathlib
 import socket
 
 from harness.buckets.machine_faults import SmallDisk
@@ -8,7 +9,7 @@ from harness.cases import case, expect, expect_equal
 from harness.image import MIB
 from harness.needs import needs_mounts
 from harness.objects import BACKED, Store, start_nodes
-from harness.operations.commands import cached, finish, run, start
+from harness.operations.commands import finish, run, start
 from harness.operations.job_sources import JobSource
 from harness.process import wait_for
 
@@ -25,12 +26,12 @@ def _(context):
     store, content = Store(context.scratch), os.urandom(3 * MIB)
     for number in range(12):
         store.put(f"twins/{number}", content)
-    holder, node = start_nodes(context, 2, store, {"cache": {"max_bytes": "24MiB"}})
+    holder, node = start_nodes(context, 2, store, {"cache": {"max_bytes": "24MiB"}}).nodes
     run(holder, "warm", f"s3://{BACKED}/twins/0")
     run(node, "warm", "--pin", f"s3://{BACKED}/twins/")
 
 
-@case("a copy whose caller has stopped reading gives way to a pin")
+@case("a pin waits for the file that a copy is reading")
 def _(context):
     source, node = start_source(context, "a publication", {})
     (large, _), (small, _) = source.add(30 * MIB, 1), source.add(5 * MIB, 1)
@@ -39,7 +40,10 @@ def _(context):
         caller.connect(node.socket)
         caller.sendall(f"GET /api/v1/publications?what={large} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         expect_equal(len(caller.recv(MIB, socket.MSG_WAITALL)), MIB, "the first bytes")
-        run(node, "warm", "--pin", small)
+        pin = start(context, node, "warm", "--pin", small)
+        wait_for(lambda: small in run(node, "jobs").stdout, 30, "the pin has begun")
+        expect_equal(len(caller.recv(28 * MIB, socket.MSG_WAITALL)), 28 * MIB, "the next bytes")
+    finish(pin)
 
 
 @case("a pin waits for the room that a plain warm holds")
@@ -47,7 +51,8 @@ def _(context):
     source, node = start_source(context, "a publication", {"transfer": {"max_download": 8 * MIB}})
     (first, _), (second, _) = source.add(28 * MIB, 56), source.add(28 * MIB, 4)
     warm = start(context, node, "warm", first)
-    wait_for(lambda: sum(node.have_bytes(f"sha256:{digest}") for digest in cached(node)) > 5 * MIB, 60, "the warm holds room")
+    data = pathlib.Path(node.config["node"]["data_dir"])
+    wait_for(lambda: sum(blob.stat().st_size for blob in data.glob("blobs/*/*/*")) > 5 * MIB, 60, "the warm holds room")
     run(node, "warm", "--pin", second)
     finish(warm)
 
