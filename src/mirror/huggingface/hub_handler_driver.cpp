@@ -151,6 +151,8 @@ class HubExchange final : private BlobAnswer {
       co_return co_await respond(416, std::move(headers), "");
     }
     if (file_.size == 0) co_return begin(0, std::nullopt);
+    const bool is_refused = co_await refuses_range(range);
+    if (is_refused) co_return;
     // No conditional operator in a co_await expression: GCC 12 miscompiles it.
     if (file_.digest || is_streamed) co_return co_await send_lfs_file(spec, range);
     co_await send_git_file(range);
@@ -185,27 +187,33 @@ class HubExchange final : private BlobAnswer {
   }
 
   /// Refuses a range that may complete a file of which the client has wrong bytes.
+  asio::awaitable<bool> refuses_range(std::optional<ByteRange> range) {
+    using Verdict = UnprovenRanges::Verdict;
+    if (!has_wrong_ranges()) co_return false;
+    const Verdict verdict = range && range->size() < file_.size
+                                ? unproven_.judge(steady_now(), download_key(), range->first,
+                                                  range->last + 1 == file_.size)
+                                : Verdict::begins_again;
+    if (verdict == Verdict::begins_again) co_await begin_again();
+    if (verdict != Verdict::refuse) co_return false;
+    co_await refuse(502, {},
+                    "waggle: earlier ranges of this file had wrong bytes; delete the "
+                    "partial file, and download it again");
+    co_return true;
+  }
+
   asio::awaitable<void> send_checked(content::BlobReader* reader, std::optional<ByteRange> range) {
+    // The file may have turned out wrong while the reader was opened.
+    const bool is_refused = co_await refuses_range(range);
+    if (is_refused) co_return;
     const bool is_part = range && range->size() < file_.size;
-    if (has_wrong_ranges()) {
-      using Verdict = UnprovenRanges::Verdict;
-      const Verdict verdict = is_part ? unproven_.judge(steady_now(), download_key(), range->first,
-                                                        range->last + 1 == file_.size)
-                                      : Verdict::begins_again;
-      if (verdict == Verdict::begins_again) co_await begin_again();
-      if (verdict == Verdict::refuse)
-        co_return co_await refuse(502, {},
-                                  "waggle: earlier ranges of this file had wrong bytes; delete the "
-                                  "partial file, and download it again");
-    }
     const auto known = file_.digest ? store_.known(*file_.digest) : std::nullopt;
     const bool is_unproven =
         file_.digest && (!known || known->source != content::Source::local) && !is_tainted();
     const auto first = is_part ? std::optional(range->first) : std::nullopt;
     if (is_unproven) unproven_.begin(steady_now(), download_key(), first);
     co_await send_blob(reader, file_.size, range);
-    if (is_unproven)
-      unproven_.end(steady_now(), download_key(), served_.cut ? std::nullopt : first);
+    if (is_unproven) unproven_.end(steady_now(), download_key(), first, served_.cut);
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {

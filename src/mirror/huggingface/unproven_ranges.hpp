@@ -37,13 +37,14 @@ class UnprovenRanges {
     file.has_ranges = true;
     file.starts.erase(*first);
   }
-  /// @param complete  the offset of a range that the client now has, so that no retry asks for it
-  void end(TimePoint now, const std::string& key, std::optional<std::uint64_t> complete) {
+  /// A client asks again for a range that was cut, but not for a complete one.
+  void end(TimePoint now, const std::string& key, std::optional<std::uint64_t> first, bool is_cut) {
     const auto found = files_.find(key);
     if (found == files_.end()) return;
     File& file = found->second;
     file.read_at = file.active_at = now;
-    if (complete) file.starts.insert(*complete);
+    if (first && is_cut) file.starts.erase(*first);
+    if (first && !is_cut) file.starts.insert(*first);
     if (file.starts.size() > starts_max) file.starts.erase(std::prev(file.starts.end()));
   }
 

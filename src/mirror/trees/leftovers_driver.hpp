@@ -16,7 +16,7 @@
 
 namespace waggle::mirror {
 
-/// Thread-safe.
+/// May be used on several threads at once.
 class Leftovers {
  public:
   /// @param staging  must stay open during all calls
@@ -43,7 +43,8 @@ class Leftovers {
     if (names_.empty()) return;
     struct stat partial {};
     ::fstatat(staging_, (key + ".part").c_str(), &partial, 0);
-    needed_bytes_ += size - std::min(size, static_cast<std::uint64_t>(partial.st_size)) + block_bytes;
+    needed_bytes_ +=
+        size - std::min(size, static_cast<std::uint64_t>(partial.st_size)) + block_bytes;
     if (needed_bytes_ <= free_bytes_) return;
     for (const std::string& name : std::exchange(names_, {})) ::unlinkat(staging_, name.c_str(), 0);
   }

@@ -51,6 +51,7 @@ class ObjectsSource final : public JobSource {
       whole_files_.find_earlier(name.is_url() ? name.shown() : "s3://" + name.bucket);
     std::vector<const mirror::SelectedObject*> unpacked;
     std::set<std::pair<std::string_view, std::uint64_t>> contents;
+    std::uint64_t twin_bytes = 0;  // they take room only while they are written
     std::uint64_t bytes = 0;
     for (const mirror::SelectedObject& object : listing_.objects()) {
       if (job_.options.mount && whole_files_.take(listing_.file_of(object).hash, object.size))
@@ -59,12 +60,14 @@ class ObjectsSource final : public JobSource {
       // Equal objects share their blobs. A shorter ETag is no hash, but may be a time.
       constexpr std::size_t md5_digits = 32;
       if (!packs_->takes(object) && object.etag.size() >= md5_digits &&
-          !contents.emplace(object.etag, object.size).second)
+          !contents.emplace(object.etag, object.size).second) {
+        twin_bytes += object.size;
         continue;
+      }
       if (!packs_->takes(object)) unpacked.push_back(&object);
       bytes += packs_->takes(object) ? object.size : space_of(object.size);
     }
-    if (job_.options.mount) plan_ = ReadPlan::within(bytes, inventory.room_bytes());
+    if (job_.options.mount) plan_ = ReadPlan::within(bytes + twin_bytes, inventory.room_bytes());
     // Finding the cached pieces costs a lookup for each, so it is left out if it decides nothing.
     const bool is_tight =
         bytes > inventory.room_bytes() / 2 || job_.options.user || job_.deps.core.is_paused();

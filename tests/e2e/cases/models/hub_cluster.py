@@ -54,8 +54,8 @@ def _(context):
         runs = [in_background(HubClient(context.scratch, "2", node.huggingface).expect_snapshots, repo) for node in nodes]
     else:
         runs = [in_background(expect_snapshot, node.huggingface, repo) for node in nodes]
-    for run in runs:
-        run.result()
+    for download in runs:
+        download.result()
     expect_egress(hub, repo, 1.02 if IS_SOAK else 1.05)
     # Each node that fetches a part of an LFS file gets its own signed URL, with a GET that is redirected.
     calls = collections.Counter((request.method, request.target) for request in hub.requests
@@ -78,8 +78,8 @@ def _(context):
     wait_for(lambda: hub.file_bytes() >= 0.5 * repo.size(), 60, "the Hub has sent half")
     victim.kill9()
     expect(runs.pop(victim).exception() or IS_SANITIZED, "the node had finished before it was killed")
-    for run in runs.values():
-        run.result()
+    for download in runs.values():
+        download.result()
     expect_egress(hub, repo, 1.10)
 
 
@@ -214,8 +214,8 @@ def time_on_two_nodes(context, size):
     nodes = context.cluster(hub, 2, {**hub.config(), "cache": {"max_bytes": f"{2 * size // MIB + 1024}MiB"}}).nodes
     os.sync()
     began = time.monotonic()
-    for run in [in_background(expect_snapshot, node.huggingface, repo) for node in nodes]:
-        run.result()
+    for download in [in_background(expect_snapshot, node.huggingface, repo) for node in nodes]:
+        download.result()
     seconds, memory = time.monotonic() - began, max(map(peak_memory, nodes))
     print(f"  {size // MIB} MiB: {seconds:.1f} s, at most {memory // MIB} MiB of memory")
     expect_egress(hub, repo, 1.02)

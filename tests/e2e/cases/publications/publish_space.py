@@ -22,7 +22,8 @@ from .publish_users import NAME, start_with_users
 
 
 def disk_bytes(node):
-    return int(subprocess.run(["du", "-sB1", node.config["node"]["data_dir"]], capture_output=True, check=False).stdout.split()[0])
+    usage = subprocess.run(["du", "-sB1", node.config["node"]["data_dir"]], capture_output=True, check=False)
+    return int(usage.stdout.split()[0])
 
 
 def labels(context, label):
@@ -93,8 +94,8 @@ def _(context):
     plain = write_tree(context.scratch.dir("plain"), {"one": program, "two": program})
     run(first, "publish", plain, "waggle://plain")
     run(second, "mount", "waggle://plain", f"{alice.home}/plain")
-    expect_equal([describe_tree(f"{alice.home}/{name}") for name in ("mount", "plain")], [describe_tree(source), describe_tree(plain)],
-                 "the files")
+    expect_equal([describe_tree(f"{alice.home}/{name}") for name in ("mount", "plain")],
+                 [describe_tree(source), describe_tree(plain)], "the files")
 
 
 @case("after --replace the previous tree stays until the next switch, an eviction or umount, also across a restart")

@@ -23,12 +23,14 @@ def start_source(context, kind, config, holder_count=1):
 
 @case("equal objects count once")
 def _(context):
+    needs_mounts()
     store, content = Store(context.scratch), os.urandom(3 * MIB)
     for number in range(12):
         store.put(f"twins/{number}", content)
     holder, node = start_nodes(context, 2, store, {"cache": {"max_bytes": "24MiB"}}).nodes
     run(holder, "warm", f"s3://{BACKED}/twins/0")
     run(node, "warm", "--pin", f"s3://{BACKED}/twins/")
+    run(node, "mount", f"s3://{BACKED}/twins/", context.scratch.dir("mount"))
 
 
 @case("a pin waits for the file that a copy is reading")

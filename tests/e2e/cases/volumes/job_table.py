@@ -67,7 +67,8 @@ def start_all_verbs(context, source, size):
             return True
         if job.verb == "get":
             return any(pathlib.Path(source.root).glob("*get*/**/*.part"))
-        return any(job.name.startswith(row["name"].removesuffix("@main")) and row["state"] == "fetching" for row in jobs(source.node))
+        return any(job.name.startswith(row["name"].removesuffix("@main")) and row["state"] == "fetching"
+                   for row in jobs(source.node))
 
     wait_for(lambda: all(has_begun(*pair) for pair in running), 60, "all verbs are downloading")
     return running

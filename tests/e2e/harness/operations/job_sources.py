@@ -28,7 +28,8 @@ class Job:
     directory: str
 
     def words(self):
-        return {"warm": ("warm", self.name), "pin": ("warm", "--pin", self.name), "mount": ("mount", self.name, self.directory),
+        return {"warm": ("warm", self.name), "pin": ("warm", "--pin", self.name),
+                "mount": ("mount", self.name, self.directory),
                 "to": ("warm", self.name, "--to", self.directory), "get": ("get", self.name, "-o", f"{self.directory}/")}[self.verb]
 
     def written(self):
