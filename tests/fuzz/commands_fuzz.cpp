@@ -40,7 +40,8 @@ void check_receiver(CommandMessage order) {
   static const Identity sender{SecretBytes<32>()};
   unsigned start_count = 0;
   const auto start = [&](const NodeId&, const NodeCommand& command) {
-    expect(command.verb == "warm" || command.verb == "bench", "only an accepted verb starts");
+    expect(command.verb == Verb::warm || command.verb == Verb::bench,
+           "only an accepted verb starts");
     ++start_count;
     return [] { return ops::CommandProgress{ops::CommandState::done}; };
   };
@@ -84,16 +85,17 @@ std::vector<Bytes> seeds() {
   };
   CommandMessage report{Kind::report, 1};
   report.progress = {ops::CommandState::fetching, "slow", 1U << 20U, 300, 7, std::string(40, 'a')};
-  return {CommandMessage{Kind::query, 1}.encode(),
-          CommandMessage{Kind::challenge, 1, {receiver_run, 1000}}.encode(),
-          report.encode(),
-          order({"warm", "hf:a/b", true, "/to", {"*.json"}, {"onnx/"}, "n[1,2],label=gpu=h100"}),
-          order({.verb = "mount",
-                 .what = "http://h/a?s",
-                 .mount = "/m",
-                 .layout = "files",
-                 .as_caller = true}),
-          order({.verb = "bench", .what = "", .nodes = "zone=a", .duration = "1h", .size = 4096})};
+  return {
+      CommandMessage{Kind::query, 1}.encode(),
+      CommandMessage{Kind::challenge, 1, {receiver_run, 1000}}.encode(),
+      report.encode(),
+      order({Verb::warm, "hf:a/b", true, "/to", {"*.json"}, {"onnx/"}, "n[1,2],label=gpu=h100"}),
+      order({.verb = Verb::mount,
+             .what = "http://h/a?s",
+             .mount = "/m",
+             .layout = "files",
+             .as_caller = true}),
+      order({.verb = Verb::bench, .what = "", .nodes = "zone=a", .duration = "1h", .size = 4096})};
 }
 
 const Target target("commands", &run, &seeds);

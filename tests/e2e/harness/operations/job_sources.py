@@ -30,7 +30,8 @@ class Job:
     def words(self):
         return {"warm": ("warm", self.name), "pin": ("warm", "--pin", self.name),
                 "mount": ("mount", self.name, self.directory),
-                "to": ("warm", self.name, "--to", self.directory), "get": ("get", self.name, "-o", f"{self.directory}/")}[self.verb]
+                "to": ("warm", self.name, "--to", self.directory),
+                "get": ("get", self.name, "-o", f"{self.directory}/")}[self.verb]
 
     def written(self):
         """The files that a reader of the directory sees."""
