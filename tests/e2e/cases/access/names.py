@@ -136,7 +136,8 @@ class Scene:
         """(route, path, text) of every GET route of both nodes."""
         def read(node, route, path):
             answer = routes.receive(send(node, path))
-            may_be_absent = path != route or route in ("/api/v1/bench/net", "/api/v1/drain", "/api/v1/verify")
+            may_be_absent = path != route or route in ("/api/v1/bench/net", "/api/v1/drain", "/api/v1/verify",
+                                                       "/api/v1/publications")  # needs a name and a unix socket
             expect(answer.status in ((200, 400, 403, 404) if may_be_absent else (200,)), f"{path}: {answer.status}")
             return route, path, f"{answer.headers} {answer.body.decode(errors='replace')}"
 

@@ -95,14 +95,17 @@ def check_no_other_methods(proxy):
                 expect(status in (404, 405), f"{method} {path} is not described, but is answered with {status}")
 
 
-def check_publication(proxy):
-    """An upload of the file `a`, written from docs/reference/publication-format.md."""
+def check_publication(node, proxy):
+    """An upload and a download of the file `a`, written from docs/reference/publication-format.md."""
     outline = b"\x94\x01\xc4\x00" + b"\x98\xc4\x01a\x00\x02\x00\xc4\x00\xc4\x21\x01" + bytes(32) + b"\x00\x00" + b"\x90"
     body = len(outline).to_bytes(8, "little") + outline + b"hi" + b"\n"
     answer = http_request("POST", f"{proxy.url}/api/v1/publications?what=waggle://a", body=body)
     version = hashlib.sha256(f"0 a\0{hashlib.sha256(b'hi').hexdigest()}\0".encode()).hexdigest()
     expected = {"name": "waggle://a", "version": f"sha256:{version}", "bytes": 2, "files": 1}
     expect_equal(json.loads(answer.body), expected, "the publication")
+    target = "/api/v1/publications?what=waggle://a"
+    expect(b"\x03\0\0\0\0\x02\0\0\0hi" in http_get(proxy.url + target).body, "no frame has the file's bytes")
+    expect_equal(http_get(node.ops + target).status, 404, "the download over TCP")
 
 
 def run_schemathesis(scratch, proxy, known, *options):
@@ -128,7 +131,7 @@ def _(context):
     expect(http_get(f"{node.ops}/openapi.yaml").body == DESCRIPTION.read_bytes(), "/openapi.yaml is not api/openapi.yaml")
     check_exposure()
     check_no_other_methods(proxy)
-    check_publication(proxy)
+    check_publication(node, proxy)
 
     expect_equal(http_request("POST", f"{proxy.url}/api/v1/bench/net?size=1MiB").status, 200, "the start of a benchmark")
     wait_for(lambda: node.api("bench/net")["ended"], 30, "the benchmark ends")
