@@ -454,6 +454,7 @@ paths:
           content: { application/octet-stream: { schema: { type: string, format: binary } } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
     post:
       summary: Publish a tree of files. Unix sockets only.
       operationId: publish

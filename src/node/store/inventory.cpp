@@ -24,6 +24,8 @@ constexpr Duration keeper_verdict_age_max = std::chrono::seconds(1);
 constexpr Duration obsolete_time_min = std::chrono::seconds(30);
 constexpr std::uint64_t obsolete_bytes_per_second = limits::MiB;
 constexpr std::size_t obsolete_per_upkeep_max = 20'000;
+/// What journals and other files beside the cache may have taken since the disk was measured.
+constexpr std::uint64_t unmeasured_bytes_max = 4 * limits::MiB;
 /// With more blobs than this, a node announces no further segments and pieces of objects.
 constexpr std::size_t announced_pieces_max = limits::ids_per_origin_max / 4;
 
@@ -435,8 +437,16 @@ bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
                           const cache::Newcomer& newcomer, std::uint64_t written_bytes) {
   if (!disk_.is_writable()) return false;
   const TimePoint now = newcomer.now;
-  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes(written_bytes),
-                                        keeper_test(now), spare, newcomer);
+  const auto plan = [&](std::uint64_t free_bytes) {
+    return eviction_.make_room(catalog_, bytes, free_bytes, keeper_test(now), spare, newcomer);
+  };
+  const std::uint64_t free = disk_free_bytes(written_bytes);
+  // A download that meets a full disk bypasses the cache, but an upload fails.
+  const bool wants_margin =
+      written_bytes > 0 && knows_replicas_ && min_free_bytes_ < unmeasured_bytes_max;
+  auto room =
+      plan(wants_margin ? free - std::min(free, unmeasured_bytes_max - min_free_bytes_) : free);
+  if (wants_margin && !room.possible) room = plan(free);
   if (!knows_replicas_) return room.possible && room.victims.empty();
   evict(now, room.victims);
   return room.possible;

@@ -153,7 +153,9 @@ def _(context):
     node, layers = start_with_layers(context, 24 * MIB)
     expect_equal(s3(node).request("PUT", f"/{LOCAL}/large", body=os.urandom(30 * MIB)).status // 100, 5, "the status")
     expect_equal(layers - cached(node), set(), "the evicted blobs")
-    s3(node).put(LOCAL, "fits", os.urandom(21 * MIB))
+    content = os.urandom(21 * MIB)
+    pathlib.Path(node.config["node"]["data_dir"], "unmeasured").write_bytes(bytes(MIB))
+    s3(node).put(LOCAL, "fits", content)
 
 
 @case("a next version that cannot fit evicts nothing, and one that rewrites its files unchanged fits")

@@ -81,8 +81,9 @@ def api_answers(node, subjects):
             paths = [route] if route != "/api/v1/events" else []
         for number, path in enumerate(paths):
             answer = http_get(node.ops + path)
-            # A subject may be refused, and no network benchmark has run.
-            allowed = {"/api/v1/explain": (200, 400), "/api/v1/bench/net": (200, 404)}.get(route, (200,))
+            # A subject may be refused, no network benchmark has run, and publications need a unix socket.
+            allowed = {"/api/v1/explain": (200, 400), "/api/v1/bench/net": (200, 404),
+                       "/api/v1/publications": (404,)}.get(route, (200,))
             expect(answer.status in allowed, f"{node.name} {route} ({number}): {answer.status} {answer.body[:200]!r}")
             answers[f"{node.name} {route} ({number})"] = json.dumps(answer.headers).encode() + answer.body
     return answers
