@@ -51,9 +51,9 @@ TEST_SUITE("node/replica_rules") {
           inventory.disk_measured(disk_bytes - inventory.catalog().disk_bytes() - written);
         inventory.upkeep({});
       }
-      CHECK(inventory.catalog().blob_count() == 7);
-      CHECK(inventory.make_room({}, 4 * limits::MiB));
-      CHECK(inventory.catalog().blob_count() == 6);
+      CHECK(inventory.catalog().blob_count() == 6);  // 10 MiB, and the margin of 4
+      CHECK(inventory.make_room({}, 8 * limits::MiB));
+      CHECK(inventory.catalog().blob_count() == 5);
       const std::uint64_t room = inventory.disk_room_bytes();
       inventory.disk_measured(0);  // before the deletion has ended
       CHECK(inventory.disk_room_bytes() == room);
