@@ -32,4 +32,4 @@ fi
 export WAGGLE_BUILD=$work/prefix/bin
 WAGGLE_PLAIN_MESON=1 python3 tests/e2e/run.py 'what plain Meson installed'
 # A fresh clone has no AEGIS.
-python3 tests/e2e/run.py 'ciphers: '
+if [ -n "${WAGGLE_AEGIS_BUILD:-}" ]; then python3 tests/e2e/run.py 'ciphers: '; fi
