@@ -302,6 +302,30 @@ def _(context):
     expect_no_blame(nodes)
 
 
+def cache_halves(old, new, key, content):
+    half = len(content) // 2
+    for node, first in ((old[0], 0), (new[0], half)):
+        expect(s3(node).read(BACKED, key, byte_range(first, half)) == content[first:first + half], f"{node.name}: wrong half")
+        wait_cached(node, half)
+    wait_same_index(old + new)
+
+
+@case("new nodes take no cached segment from the store while old ones read it too")
+def _(context):
+    """Nodes of 0.4.0 do when their holders are busy, also in a cluster of their own."""
+    if is_first_release():
+        raise Skip("this release serves no objects")
+    store = Store(context.scratch)
+    content = store.put("key", os.urandom(48 * MIB))
+    # Without a common limit, four nodes on few cores are slow holders, which the store may help.
+    config = {"objects": {"buckets": {BACKED: store.bucket_config()}}, "transfer": {"max_upload": "16MB"}}
+    old, new = mixed_cluster(context, MockRegistry(context.scratch), config)
+    cache_halves(old, new, "key", content)
+    at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object"), old + new)
+    taken = sum(node.metrics().total("waggle_bytes_total", source="upstream") for node in new)
+    expect_copies(taken / (len(content) // 2), "the new nodes' half")
+
+
 @case("old and new nodes fetch a model once, and share complete segments of an object")
 def _(context):
     if is_first_release():
@@ -310,12 +334,9 @@ def _(context):
     weights, content = os.urandom(24 * MIB), store.put("key", os.urandom(48 * MIB))
     hub.add("org/model", {"model.safetensors": Lfs(weights)})
     old, new = mixed_cluster(context, hub, merged(hub.config(), {"objects": {"buckets": {BACKED: store.bucket_config()}}}))
-    half = len(content) // 2
-    for node, first in ((old[0], 0), (new[0], half)):
-        expect(s3(node).read(BACKED, "key", byte_range(first, half)) == content[first:first + half], f"{node.name}: wrong half")
-        wait_cached(node, half)
-    wait_same_index(old + new)
-    at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object"), old + new)
+    cache_halves(old, new, "key", content)
+    for node in old[::-1] + new:
+        expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object")
     at_once(lambda node: expect(http_get(f"{node.huggingface}/org/model/resolve/main/model.safetensors").body == weights,
                                 f"{node.name}: wrong weights"), old + new)
     for origin, share in (("store", store.relay.sent_bytes() / len(content)), ("Hub", hub.file_bytes() / len(weights))):
