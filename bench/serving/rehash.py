@@ -3,6 +3,7 @@
 
 `rehash.py [--mib N] [--runs N]` prints one JSON line for each source and use. The node has eight workers. `threads` is the
 median number of runnable threads in waggled and the command, so it shows parallel hashing also on fewer cores.
+`hashing_threads` weights those samples by user-mode CPU time, which leaves out waits and copies in the kernel.
 `passes` is their user-mode CPU time as a multiple of one SHA-256 pass over the file."""
 
 import argparse
@@ -48,14 +49,18 @@ def user_seconds() -> float:
 
 def measure(use: Callable[[], object], pass_seconds: float) -> dict[str, float]:
     before, began, samples = user_seconds(), time.monotonic(), []
+    weighted: list[int] = []
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         running = pool.submit(use)
         while not concurrent.futures.wait([running], 0.01).done:
             with contextlib.suppress(OSError):  # a thread has ended
-                samples.append(sum(stat_fields(task)[0] == "R" for one in waggle_processes() for task in one.glob("task/*")))
+                threads = sum(stat_fields(task)[0] == "R" for one in waggle_processes() for task in one.glob("task/*"))
+                used = user_seconds() - before
+                samples.append(threads)
+                weighted += [threads] * (round(100 * used) - len(weighted))
         running.result()
     return {"seconds": time.monotonic() - began, "threads": statistics.median(samples or [0]),
-            "passes": (user_seconds() - before) / pass_seconds}
+            "hashing_threads": statistics.median(weighted or [0]), "passes": (user_seconds() - before) / pass_seconds}
 
 
 def uses_of(source: Any, content: Any) -> dict[str, Callable[[], object]]:
