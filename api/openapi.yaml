@@ -446,6 +446,7 @@ paths:
       operationId: getPublication
       parameters:
         - { name: what, in: query, required: true, schema: { type: string }, description: "waggle://NAME[@VERSION]" }
+        - { name: skip, in: query, required: false, schema: { type: string }, description: the blobs that the caller has }
         - { name: include, in: query, required: false, schema: { type: array, items: { type: string } } }
         - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
       responses:
@@ -532,6 +533,7 @@ paths:
       operationId: command
       parameters:
         - { name: id, in: path, required: true, schema: { type: string } }
+        - { name: wait, in: query, required: false, schema: { type: boolean }, description: wait up to 250 ms for the end }
       responses:
         "200":
           description: the command

@@ -15,7 +15,14 @@ void PinTable::load(const Digest& blob, std::string_view text) {
     const std::size_t space = line.find(' ');
     const auto root = Digest::parse(line.substr(0, space));
     if (root && space != std::string_view::npos && end != std::string_view::npos) {
-      entry.images.insert({*root, std::string(line.substr(space + 1))});
+      const std::string name(line.substr(space + 1));
+      const std::size_t at = name.find("@sha256:");
+      const ImagePin unversioned{*root, name.substr(0, at)};
+      if (at != std::string::npos && entry.images.contains(unversioned)) {
+        entry.fixed_versions[unversioned] = name.substr(at + 1);
+      } else {
+        entry.images.insert({*root, name});
+      }
     } else {
       entry.is_bare = true;
     }
@@ -49,11 +56,22 @@ void PinTable::add(const ImagePin& image, const Digest& blob) {
   if (entries_[blob].images.insert(image).second) changed_.insert(blob);
 }
 
+void PinTable::fix(const ImagePin& image, const Digest& blob, const std::string& version) {
+  if (entries_.at(blob).fixed_versions.emplace(image, version).second) changed_.insert(blob);
+}
+
+bool PinTable::is_fixed(const ImagePin& image, const Digest& blob) const {
+  const auto entry = entries_.find(blob);
+  return entry != entries_.end() && entry->second.fixed_versions.contains(image);
+}
+
 bool PinTable::remove(const Filter& matches) {
   bool found = false;
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     if (std::erase_if(entry->second.images, matches) > 0) {
       found = true;
+      std::erase_if(entry->second.fixed_versions,
+                    [&](const auto& fixed) { return matches(fixed.first); });
       changed_.insert(entry->first);
     }
     const bool is_held = entry->second.is_bare || !entry->second.images.empty();
@@ -113,6 +131,8 @@ std::string PinTable::text_of(const Digest& blob) const {
   std::string text = entry.is_bare && !entry.images.empty() ? "-\n" : "";
   for (const ImagePin& image : entry.images)
     text += image.root.to_string() + " " + image.name + "\n";
+  for (const auto& [image, version] : entry.fixed_versions)
+    text += image.root.to_string() + " " + image.name + "@" + version + "\n";
   return text;
 }
 

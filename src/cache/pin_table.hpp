@@ -35,6 +35,11 @@ class PinTable {
 
   /// @pre image.name has no line break
   void add(const ImagePin& image, const Digest& blob);
+  /// Notes that the pin was asked for by this version, so newer ones do not replace it. The note
+  /// ends with the pin.
+  /// @pre holds(image, blob), and the version is a digest
+  void fix(const ImagePin& image, const Digest& blob, const std::string& version);
+  [[nodiscard]] bool is_fixed(const ImagePin& image, const Digest& blob) const;
   /// Unpins the matching images. O(blobs). @return whether there was one
   bool remove(const Filter& matches);
   void remove_bare(const Digest& blob);
@@ -58,6 +63,7 @@ class PinTable {
   struct Entry {
     std::set<ImagePin> images;
     bool is_bare = false;
+    std::map<ImagePin, std::string> fixed_versions;
   };
 
   std::map<Digest, Entry> entries_;  ///< none is without an image or a bare pin

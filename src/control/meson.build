@@ -68,6 +68,8 @@ control_sources = files(
   'snapshots/directory_calls_driver.cpp',
   'snapshots/mount_watch_driver.cpp',
   'snapshots/mounts_driver.cpp',
+  'snapshots/mount_repairs_driver.cpp',
+  'snapshots/volume_folders_driver.cpp',
   'snapshots/named_content_driver.cpp',
   'snapshots/snapshot.cpp',
   'snapshots/snapshot_routes_driver.cpp',

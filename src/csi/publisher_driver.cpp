@@ -139,8 +139,11 @@ Outcome Publisher::fetch(const VolumeRequest& request, const Publication& public
       now + std::min<Clock::duration>(wait, (publication.deadline - now) / 5 * 4);
   const Reply started = call(api_, "POST", request.target, request.authorization);
   if (started.outcome.kind != Kind::done) return started.outcome;
-  for (Backoff backoff(progress_polls);; std::this_thread::sleep_for(backoff.next_delay())) {
-    const Reply polled = call(api_, "GET", "/api/v1/commands/" + text_in(started.body, "id"));
+  for (Backoff backoff(progress_polls);;) {
+    // A waggled before 0.5.0 answers at once.
+    const auto next = Clock::now() + backoff.next_delay();
+    const Reply polled =
+        call(api_, "GET", "/api/v1/commands/" + text_in(started.body, "id") + "?wait=true");
     if (polled.outcome.kind != Kind::done) return polled.outcome;
     const Json job = polled.body.value("/nodes/0"_json_pointer, Json::object());
     volume = text_in(job, "volume");
@@ -150,6 +153,7 @@ Outcome Publisher::fetch(const VolumeRequest& request, const Publication& public
               text_in(job, "problem")};
     if (Clock::now() >= until || publication.is_cancelled())
       return {Kind::pending, progress_text(job) + "; the download goes on"};
+    std::this_thread::sleep_until(next);
   }
 }
 

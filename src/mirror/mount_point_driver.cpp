@@ -4,6 +4,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
+#include "mirror/trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -23,7 +24,6 @@
 #include <filesystem>
 #include <system_error>
 #include <thread>
-#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::mirror {
 namespace {

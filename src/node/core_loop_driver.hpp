@@ -2,6 +2,7 @@
 // the core's outputs to the callbacks that execute them.
 #pragma once
 
+#include "base/io/waits_driver.hpp"
 #include "base/time.hpp"
 #include "node/distributor.hpp"
 
@@ -12,7 +13,6 @@
 #include <chrono>
 #include <functional>
 #include <map>
-#include "base/io/waits_driver.hpp"
 
 namespace waggle::node {
 

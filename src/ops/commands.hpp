@@ -2,6 +2,8 @@
 // the cluster protocol (docs/reference/wire-commands.md) both carry a command as named parameters.
 #pragma once
 
+#include "base/verb.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -9,7 +11,6 @@
 #include <string_view>
 #include <utility>
 #include <vector>
-#include "base/verb.hpp"
 
 namespace waggle::ops {
 

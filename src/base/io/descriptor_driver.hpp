@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <string>
 #include <utility>
 
 namespace waggle {
@@ -39,5 +40,10 @@ class Descriptor {
  private:
   int value_;
 };
+
+/// Names the open file for calls that take no descriptor.
+[[nodiscard]] inline std::string descriptor_path(int descriptor) {
+  return "/proc/self/fd/" + std::to_string(descriptor);
+}
 
 }  // namespace waggle

@@ -1,9 +1,11 @@
 // Each waiter sleeps on a timer of its own, which is canceled when its condition holds.
 #include "base/io/waits_driver.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-#include <list>
 #include "base/io/async_driver.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <list>
 
 namespace waggle {
 

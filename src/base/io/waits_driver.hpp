@@ -1,11 +1,13 @@
 // A condition variable for the coroutines of one thread.
 #pragma once
 
+#include "base/time.hpp"
+
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
+
 #include <functional>
 #include <memory>
-#include "base/time.hpp"
 
 namespace waggle {
 

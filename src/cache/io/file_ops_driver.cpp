@@ -1,13 +1,8 @@
 // POSIX behind FileOps. errno becomes a CacheError here and nowhere else.
 #include "cache/io/file_ops_driver.hpp"
 
+#include "base/io/descriptor_driver.hpp"
 #include "cache/error.hpp"
-
-#include <algorithm>
-#include <array>
-#include <cerrno>
-#include <ctime>
-#include <memory>
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -16,6 +11,12 @@
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <ctime>
+#include <memory>
 
 namespace waggle::cache {
 namespace {
@@ -176,8 +177,7 @@ Result<void> PosixFileOps::sync_directory(const std::string& path) {
 Result<void> PosixFileOps::set_read_only(int file) {
   static_cast<void>(::futimens(file, marked_times().data()));
   // A mount may link to the file, and a program does not start while its file is open for writing.
-  const int reader =
-      ::open(("/proc/self/fd/" + std::to_string(file)).c_str(), O_RDONLY | O_CLOEXEC);
+  const int reader = ::open(descriptor_path(file).c_str(), O_RDONLY | O_CLOEXEC);
   if (reader >= 0) {
     static_cast<void>(::dup3(reader, file, O_CLOEXEC));
     ::close(reader);

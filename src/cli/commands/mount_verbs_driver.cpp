@@ -26,6 +26,7 @@ using mirror::MountPoint;
 
 /// waggled takes up to 2 s to list the mounts while a file system hangs.
 constexpr std::chrono::seconds link_listing_time_max{3};
+constexpr int mount_attempts_max = 8;
 
 int mount_failed(const mirror::ModelError& error) {
   print_error(error.message);
@@ -91,11 +92,16 @@ bool is_own_stale_link(const MountJson& listing, const MountPoint& point) {
 }
 
 /// @param attach  gets the tree's path, and returns the kind
-/// @return the mount as waggled describes it; nullopt after the user was told
+/// @return the mount as waggled describes it; null if the volume has ended; nullopt after the user
+/// was told
 std::optional<MountJson> attach_volume(
     const Options& options, const std::string& id, const std::string& likely_kind,
     const std::function<mirror::ModelResult<std::string>(const std::string&)>& attach) {
-  const auto confirmed = post(exact(options), volume_target(id) + "&kind=" + likely_kind);
+  const auto reply = call_api(options.api, "POST", volume_target(id) + "&kind=" + likely_kind);
+  if (reply && reply->status == 409 && reply->body.find("no such volume") != std::string::npos)
+    return std::make_optional<MountJson>();
+  const auto confirmed = api_object(reply);
+  if (!confirmed) print_api_failure(options, reply);
   if (!confirmed) return std::nullopt;
   const auto kind = attach(confirmed->value("path", ""));
   if (kind) return post(exact(options), volume_target(id) + "&kind=" + *kind);
@@ -309,13 +315,20 @@ int run_mount(const Options& options, NodeCommandOptions command) {
     if (command.replace) release_replaced(options, *listing, command.mount);
   }
   catch_interruption();
-  const auto job = run_job(options, Verb::mount, command);
-  if (!job) return exit_failed;
-  if (job->value("state", "") != "done") {
-    if (options.json) print_json(*job);
-    return mount_failed({job->value("resolved", "") + ": " + job->value("problem", "")});
+  std::optional<MountJson> job;
+  auto mount = std::make_optional<MountJson>();
+  // The job may return the directory's present volume, which another `--replace` then releases.
+  for (int attempt = 0; mount && mount->is_null(); ++attempt) {
+    if (attempt == mount_attempts_max)
+      return mount_failed({"other commands keep ending the volume; mount it again"});
+    job = run_job(options, Verb::mount, command);
+    if (!job) return exit_failed;
+    if (job->value("state", "") != "done") {
+      if (options.json) print_json(*job);
+      return mount_failed({job->value("resolved", "") + ": " + job->value("problem", "")});
+    }
+    mount = place_volume(options, command, point, job->value("volume", ""));
   }
-  auto mount = place_volume(options, command, point, job->value("volume", ""));
   if (mount && job->contains("warning")) (*mount)["warning"] = job->at("warning");
   if (mount && mirror::is_noexec(command.mount))
     print_error(

@@ -1,6 +1,7 @@
 // `waggle warm`, `rm` and `unpin`: their options, for this node or for many.
 #pragma once
 
+#include "base/verb.hpp"
 #include "cli/terminal/progress_display_driver.hpp"
 #include "cli/verb.hpp"
 
@@ -8,7 +9,6 @@
 #include <optional>
 #include <string>
 #include <vector>
-#include "base/verb.hpp"
 
 namespace waggle::cli {
 

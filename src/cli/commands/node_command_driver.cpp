@@ -90,19 +90,13 @@ bool is_blob_to_remove(const Options& options, const NodeCommandOptions& command
 /// @param show  gets the list of nodes each time
 std::optional<CommandJson> poll_command(const Options& options, const std::string& id,
                                         const std::function<void(const CommandJson&)>& show) {
-  constexpr Duration final_poll_interval = std::chrono::milliseconds(25);
-  const auto is_nearly_done = [](const CommandJson& node) {
-    const auto left = node.find("seconds_left");
-    return node.value("state", "") == "done" ||
-           (left != node.end() && left->is_number() && left->get<std::uint64_t>() <= 1);
-  };
   for (Backoff backoff(command_polls);;) {
-    auto reply = fetch(options, "/api/v1/commands/" + id);
+    // A waggled before 0.5.0 answers at once.
+    const auto next = std::chrono::steady_clock::now() + backoff.next_delay();
+    auto reply = fetch(options, "/api/v1/commands/" + id + "?wait=true");
     if (!reply || reply->at("ended").get<bool>()) return reply;
     show(reply->at("nodes"));
-    std::this_thread::sleep_for(std::ranges::all_of(reply->at("nodes"), is_nearly_done)
-                                    ? final_poll_interval
-                                    : backoff.next_delay());
+    std::this_thread::sleep_until(next);
   }
 }
 

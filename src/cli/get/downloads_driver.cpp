@@ -1,6 +1,7 @@
 // Each worker thread has its own connection, and takes the largest file that is left.
 #include "cli/get/downloads_driver.hpp"
 
+#include "base/endpoint.hpp"
 #include "mirror/trees/file_hasher_driver.hpp"
 
 #include <fcntl.h>
@@ -14,7 +15,6 @@
 #include <mutex>
 #include <random>
 #include <utility>
-#include "base/endpoint.hpp"
 
 namespace waggle::cli {
 namespace {

@@ -1,12 +1,17 @@
 // `waggle get waggle://NAME`: waggled's job sends the verified blobs, and this process writes the
 // files with the caller's rights.
+#include "base/backoff.hpp"
+#include "base/files/json_text.hpp"
 #include "cli/commands/mount_verbs.hpp"
+#include "cli/get/downloads_driver.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/publish/local_tree_driver.hpp"
+#include "cli/publish/tree_receiver_driver.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "http/url.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "mirror/publications/publication_name.hpp"
 #include "mirror/trees/tree_writer_driver.hpp"
@@ -17,11 +22,6 @@
 
 #include <filesystem>
 #include <thread>
-#include "base/backoff.hpp"
-#include "base/files/json_text.hpp"
-#include "cli/get/downloads_driver.hpp"
-#include "cli/publish/tree_receiver_driver.hpp"
-#include "http/url.hpp"
 
 namespace waggle::cli {
 namespace {
@@ -36,6 +36,11 @@ constexpr BackoffPolicy restart_waits{std::chrono::milliseconds(250),
 GetResult get_failed(const std::string& problem) {
   if (!is_interrupted()) print_error(problem);
   return std::nullopt;
+}
+
+bool has_no_files(const std::string& directory) {
+  std::error_code error;
+  return std::filesystem::is_empty(directory, error) || error;
 }
 
 ModelResult<void> copy_tree(const std::string& path, mirror::TreeWriter& writer) {
@@ -105,17 +110,28 @@ GetResult receive_publication(const Options& options, const GetOptions& get,
     target += "&exclude=" + mirror::encode_component(glob);
   std::optional<TreeReceiver> receiver;
   ModelResult<void> written;
-  const auto take = [&](std::string_view bytes) {
-    if (bytes.empty()) receiver.emplace(*writer, progress);
-    written = receiver->take(as_bytes(bytes));
-    return written.has_value();
+  const auto stream = [&](bool has_data) {
+    const auto take = [&](std::string_view bytes) {
+      if (!receiver) receiver.emplace(*writer, progress);
+      if (bytes.empty()) receiver->restart(has_data);
+      written = receiver->take(as_bytes(bytes));
+      return written.has_value();
+    };
+    std::string skip(has_data ? "" : mirror::SkippedBlobs::all);
+    if (receiver) {
+      skip = receiver->skipped();
+      receiver->restart(has_data);
+    }
+    return stream_api(options.api, target + "&skip=" + skip, "", take, is_interrupted);
   };
-  auto reply = stream_api(options.api, target, "", take, is_interrupted);
-  // After a restart of waggled, the next job skips the files that are staged.
+  const bool is_new = has_no_files(directory) && has_no_files(writer->staging_path());
+  auto reply = stream(is_new);
+  if (!is_new && receiver && written && !receiver->is_complete()) reply = stream(true);
+  // waggled may have been restarted.
   for (Backoff backoff(restart_waits); receiver && written && receiver->result().empty() &&
                                        !backoff.is_exhausted() && !is_interrupted();) {
     std::this_thread::sleep_for(backoff.next_delay());
-    reply = stream_api(options.api, target, "", take, is_interrupted);
+    reply = stream(true);
   }
   progress.clear();
   if (!written) return get_failed(written.error().message);

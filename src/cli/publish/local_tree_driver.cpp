@@ -1,13 +1,14 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
+#include "mirror/trees/tree_writer_driver.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
-#include "mirror/trees/tree_writer_driver.hpp"
 
 namespace waggle::cli {
 namespace {

@@ -1,21 +1,20 @@
 // The other nodes are commanded first, so that they fetch each file as soon as waggled has it.
-#include "cli/publish/publish_verb.hpp"
-
+#include "base/crypto/sha256.hpp"
+#include "base/io/parallel_driver.hpp"
 #include "base/user_text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/publish/local_tree_driver.hpp"
+#include "cli/publish/publish_verb.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "mirror/publications/publication_name.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
-#include "base/crypto/sha256.hpp"
-#include "base/io/parallel_driver.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
 
 namespace waggle::cli {
 namespace {

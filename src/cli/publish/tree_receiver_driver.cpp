@@ -1,8 +1,9 @@
 // Data goes to its files as it arrives; only the other frames are buffered.
 #include "cli/publish/tree_receiver_driver.hpp"
 
-#include <algorithm>
 #include "mirror/publications/tree_manifest.hpp"
+
+#include <algorithm>
 
 namespace waggle::cli {
 
@@ -13,6 +14,32 @@ mirror::ModelError malformed_stream() {
 }
 
 }  // namespace
+
+void TreeReceiver::restart(bool has_data) {
+  has_data_ = has_data;
+  frame_.reset();
+  buffer_.clear();
+  result_.clear();
+  std::erase_if(blobs_, [](const auto& blob) { return !blob.second.files.is_complete(); });
+}
+
+bool TreeReceiver::has(std::uint32_t number) const {
+  const auto blob = blobs_.find(number);
+  return blob != blobs_.end() && blob->second.files.is_complete();
+}
+
+bool TreeReceiver::is_complete() const {
+  return blobs_.size() == files_.size() && std::ranges::all_of(blobs_, [](const auto& blob) {
+           return blob.second.files.is_complete();
+         });
+}
+
+std::string TreeReceiver::skipped() const {
+  std::string skip = prefix_;
+  for (std::uint32_t i = 0; i < std::min(files_.size(), mirror::SkippedBlobs::count_max); ++i)
+    skip += has(i) ? '1' : '0';
+  return skip;
+}
 
 mirror::ModelResult<void> TreeReceiver::take(ByteView bytes) {
   using mirror::TreeFrame;
@@ -57,21 +84,28 @@ mirror::ModelResult<void> TreeReceiver::end_frame(const mirror::TreeFrame& frame
   if (frame.kind == Kind::end) result_ = as_text(buffer_);
   if (frame.kind != Kind::begin) return {};
   if (frame.number >= files_.size()) return malformed_stream();
+  if (has(frame.number)) return {};
   if (const auto earlier = blobs_.extract(frame.number))
     progress_.drop(earlier.mapped().received_bytes);
   auto files = mirror::BlobFiles::open(writer_, files_[frame.number]);
   if (!files) return files.error();
-  blobs_.emplace(frame.number, Blob{std::move(*files)});
+  // An incomplete one has a file open.
+  if (has_data_ || files->is_complete()) blobs_.emplace(frame.number, Blob{std::move(*files)});
   return {};
 }
 
 mirror::ModelResult<void> TreeReceiver::read_manifest(bool is_public) {
   const auto manifest = mirror::TreeManifest::decode(as_text(buffer_));
   if (!manifest) return malformed_stream();
+  const std::string prefix = mirror::SkippedBlobs::prefix_of(buffer_, is_public);
+  const bool is_same = std::exchange(prefix_, prefix) == prefix;
+  if (!is_same) blobs_.clear();
   std::uint64_t total_bytes = 0;
-  for (const mirror::TreeBlob& blob : manifest->blobs) total_bytes += blob.whole.size;
+  for (std::uint32_t i = 0; i < manifest->blobs.size(); ++i)
+    total_bytes += has(i) ? 0 : manifest->blobs[i].whole.size;
   progress_.set_totals(total_bytes, 0);
   progress_.set_done(0, 0);
+  if (is_same) return {};
   entries_ = manifest->entries_without_bytes();
   files_ = manifest->files_by_blob();
   writer_.set_rights({is_public ? 0777U : 0700U});

@@ -1,10 +1,11 @@
 // Stages the frames of a publication, as waggled sends them, in a TreeWriter.
 #pragma once
 
-#include <map>
 #include "cli/terminal/progress_driver.hpp"
 #include "mirror/publications/tree_frame.hpp"
 #include "mirror/trees/blob_files_driver.hpp"
+
+#include <map>
 
 namespace waggle::cli {
 
@@ -14,10 +15,15 @@ class TreeReceiver {
   TreeReceiver(mirror::TreeWriter& writer, Progress& progress)
       : writer_(writer), progress_(progress) {}
 
+  /// A new stream begins. @param has_data  false: it only shows what is missing
+  void restart(bool has_data);
   /// Takes the next bytes of the stream.
   [[nodiscard]] mirror::ModelResult<void> take(ByteView bytes);
   /// The JSON of the last frame; empty until that has arrived.
   [[nodiscard]] const std::string& result() const { return result_; }
+  /// For the next request; see mirror::SkippedBlobs.
+  [[nodiscard]] std::string skipped() const;
+  [[nodiscard]] bool is_complete() const;
   /// Moves the files into the target. Fails if one is missing.
   [[nodiscard]] mirror::ModelResult<void> publish();
 
@@ -28,6 +34,7 @@ class TreeReceiver {
     std::optional<mirror::ModelError> failure{};
   };
 
+  [[nodiscard]] bool has(std::uint32_t number) const;
   [[nodiscard]] mirror::ModelResult<void> write(std::uint32_t number, ByteView bytes);
   [[nodiscard]] mirror::ModelResult<void> end_frame(const mirror::TreeFrame& frame);
   [[nodiscard]] mirror::ModelResult<void> read_manifest(bool is_public);
@@ -40,6 +47,8 @@ class TreeReceiver {
   std::vector<std::vector<mirror::PlacedFile>> files_;  ///< by blob
   std::map<std::uint32_t, Blob> blobs_;
   std::string result_;
+  std::string prefix_;  ///< of the manifest
+  bool has_data_ = true;
 };
 
 }  // namespace waggle::cli

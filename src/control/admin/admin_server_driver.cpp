@@ -163,6 +163,9 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange, bool is
   if ((request.method == "DELETE" || path == "/api/v1/gc") &&
       api.access == ops::ApiRequest::Access::admin)
     co_await service_.wait_until_removable();
+  if (path.starts_with("/api/v1/commands/") && api.parameter("wait") == "true" &&
+      api.access != ops::ApiRequest::Access::health)
+    co_await service_.wait_for_command(std::string_view(path).substr(path.rfind('/') + 1));
   ops::ApiResponse response = ops::handle_api(api, service_);
   co_await respond(&exchange, std::move(response));
 }

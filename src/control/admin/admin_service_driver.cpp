@@ -19,6 +19,7 @@
 #include "objects/api/object_reads_driver.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <unordered_map>
 #include <utility>
 
@@ -254,6 +255,12 @@ boost::asio::awaitable<void> AdminService::run_doctor(boost::asio::any_io_execut
 
 boost::asio::awaitable<void> AdminService::wait_until_removable() {
   return jobs_.wait_until_removable();
+}
+
+boost::asio::awaitable<bool> AdminService::wait_for_command(std::string_view id) {
+  std::uint64_t number = 0;
+  std::from_chars(id.data(), id.data() + id.size(), number, 16);
+  return commands_.wait_for_end(number, CommandSender::query_interval);
 }
 
 ops::CacheChange AdminService::remove_blob(std::string_view digest) {

@@ -61,6 +61,8 @@ class AdminService final : public ops::ApiSource {
   boost::asio::awaitable<void> refresh_objects(boost::asio::any_io_executor executor);
   /// See CacheJobs::wait_until_removable().
   boost::asio::awaitable<void> wait_until_removable();
+  /// Waits for its end, but only until the next progress report is due. @param id  in hex
+  boost::asio::awaitable<bool> wait_for_command(std::string_view id);
 
   /// For callers who may not see protected content.
   [[nodiscard]] ops::Redaction redaction();

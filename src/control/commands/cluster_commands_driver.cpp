@@ -63,7 +63,7 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
   if (!make_room()) return {0, too_many_commands, true};
   Started started{deps_.random.next_number(), command};
   if (command.nodes.empty()) {
-    const JobStart job = deps_.jobs.start(command, authorization);
+    const JobStart job = start_job(command, authorization, std::nullopt);
     if (!job.progress) return {0, job.refusal, job.is_busy};
     const auto same = std::ranges::find(started_, job.progress, &Started::own_job);
     if (same != started_.end()) return {same->id, "", false, job.id};
@@ -97,6 +97,32 @@ std::optional<ops::CommandInfo> ClusterCommands::find(std::uint64_t id) const {
   return info_of(*started);
 }
 
+asio::awaitable<bool> ClusterCommands::wait_for_end(std::uint64_t id, Duration patience) const {
+  return ends_.until(
+      [this, id] {
+        const auto started = std::ranges::find(started_, id, &Started::id);
+        if (started == started_.end()) return true;
+        return (!started->own_job || started->own_job->has_ended()) &&
+               std::ranges::all_of(started->remote, [&](const auto& node) {
+                 return started->sender->progress_of(node.first).has_ended();
+               });
+      },
+      patience);
+}
+
+JobStart ClusterCommands::start_job(const ops::NodeCommand& command, std::string_view authorization,
+                                    const std::optional<CommandOrigin>& origin) {
+  JobStart job = deps_.jobs.start(command, authorization, origin);
+  const auto tell = [this] {
+    for (const auto& [sender, report] : receiver_.take_final_reports())
+      deps_.core.send_app(sender, AppKind::commands, report.encode());
+    ends_.notify();
+  };
+  if (job.progress)
+    job.progress->on_end([executor = timer_.get_executor(), tell] { post_task(executor, tell); });
+  return job;
+}
+
 CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {
   CommandReceiver::Callbacks callbacks;
   callbacks.refused = [this](const NodeId& sender, const std::string& command,
@@ -108,7 +134,7 @@ CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {
   callbacks.start = [this, refused = callbacks.refused](
                         const NodeId& sender,
                         const ops::NodeCommand& command) -> CommandReceiver::ProgressOf {
-    const JobStart job = deps_.jobs.start(command, {}, CommandOrigin{sender, origin_of(sender)});
+    const JobStart job = start_job(command, {}, CommandOrigin{sender, origin_of(sender)});
     if (!job.progress) {
       refused(sender, command.to_string(), job.refusal);
       return [reason = job.refusal] {
@@ -161,7 +187,7 @@ std::string ClusterCommands::start_on_selected(Started& started) {
       .info("command for nodes {}: {}", loggable(started.command.nodes),
             loggable(sent.to_string()));
   if (!has_self) return {};
-  const JobStart job = deps_.jobs.start(started.command, {});
+  const JobStart job = start_job(started.command, {}, std::nullopt);
   started.own_job = job.progress;
   if (!job.progress) {
     started.settled.push_back({deps_.config.node.name,
@@ -243,7 +269,11 @@ void ClusterCommands::receive(const NodeId& from, const CommandMessage& message)
   }
   const auto started = std::ranges::find(started_, message.id, &Started::id);
   if (started == started_.end() || !started->sender) return;
-  if (const auto remote = started->remote.find(from); remote != started->remote.end())
+  const bool is_final =
+      message.kind == CommandMessage::Kind::report && message.progress.has_ended();
+  if (is_final) ends_.notify();
+  // A final report may come unasked.
+  if (const auto remote = started->remote.find(from); remote != started->remote.end() && !is_final)
     remote->second.round_trip.answered(steady_now());
   started->sender->handle(from, message);
   drain();

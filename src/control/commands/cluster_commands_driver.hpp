@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/crypto/identity.hpp"
+#include "base/io/waits_driver.hpp"
 #include "control/commands/command_receiver.hpp"
 #include "control/commands/command_sender.hpp"
 #include "control/commands/round_trip.hpp"
@@ -30,7 +31,9 @@ class ContentJobs;
 class CoreLoop;
 class JobProgress;
 class NodeSelector;
+struct CommandOrigin;
 struct Config;
+struct JobStart;
 
 /// The outcome for a name in a selector that no live member has.
 [[nodiscard]] ops::NodeProgress missing_node(const std::string& name);
@@ -61,6 +64,8 @@ class ClusterCommands {
   [[nodiscard]] ops::CommandStart start_on(const NodeId& node, const ops::NodeCommand& command);
   /// Counts as a sign of life of the command's caller.
   [[nodiscard]] std::optional<ops::CommandInfo> find(std::uint64_t id) const;
+  /// Returns when the command has ended or is unknown, or after `patience`.
+  boost::asio::awaitable<bool> wait_for_end(std::uint64_t id, Duration patience) const;
 
  private:
   struct Remote {
@@ -89,6 +94,9 @@ class ClusterCommands {
   [[nodiscard]] std::string begin_sending(const ops::NodeCommand& sent, Started& started) const;
   [[nodiscard]] ops::CommandInfo info_of(const Started& started) const;
   void receive(const NodeId& from, const CommandMessage& message);
+  /// Starts a job whose end is told to those who wait for it.
+  [[nodiscard]] JobStart start_job(const ops::NodeCommand& command, std::string_view authorization,
+                                   const std::optional<CommandOrigin>& origin);
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();
 
@@ -97,6 +105,7 @@ class ClusterCommands {
   std::list<Started> started_;  ///< oldest first
   std::optional<TimePoint> forgery_logged_at_;
   boost::asio::steady_timer timer_;
+  Waits ends_{timer_.get_executor()};
 };
 
 }  // namespace waggle::node

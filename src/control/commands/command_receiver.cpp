@@ -46,7 +46,20 @@ std::optional<CommandMessage> CommandReceiver::handle(TimePoint now, const NodeP
   known->second.asked_at = now;
   CommandMessage report{Kind::report, message.id};
   report.progress = known->second.progress();
+  known->second.is_end_told = report.progress.has_ended();
   return report;
+}
+
+std::vector<std::pair<NodeId, CommandMessage>> CommandReceiver::take_final_reports() {
+  std::vector<std::pair<NodeId, CommandMessage>> reports;
+  for (auto& [key, known] : known_) {
+    if (known.is_end_told) continue;
+    CommandMessage report{CommandMessage::Kind::report, key.second};
+    report.progress = known.progress();
+    known.is_end_told = report.progress.has_ended();
+    if (known.is_end_told) reports.emplace_back(key.first, std::move(report));
+  }
+  return reports;
 }
 
 bool CommandReceiver::is_fresh(TimePoint now, const CommandChallenge& challenge) const {

@@ -48,10 +48,14 @@ class CommandReceiver {
   [[nodiscard]] std::optional<CommandMessage> handle(TimePoint now, const NodePublicKey& sender,
                                                      const CommandMessage& message);
 
+  /// The reports of the commands that have ended since their senders last asked.
+  [[nodiscard]] std::vector<std::pair<NodeId, CommandMessage>> take_final_reports();
+
  private:
   struct Known {
     ProgressOf progress;
     TimePoint asked_at;
+    bool is_end_told = false;
   };
 
   [[nodiscard]] bool is_fresh(TimePoint now, const CommandChallenge& challenge) const;

@@ -23,10 +23,6 @@ void CommandSender::handle(const NodeId& from, const CommandMessage& message) {
   if (message.kind == CommandMessage::Kind::report) {
     node.progress = message.progress;
     node.unanswered = 0;
-    const auto seconds_left = node.progress.seconds_left();
-    if (seconds_left && *seconds_left <= 1 &&
-        due_.erase({node.asked_at + query_interval, from}) > 0)
-      due_.emplace(node.asked_at + final_query_interval, from);
   } else if (node.progress.state == ops::CommandState::waiting) {
     node.run = message.challenge.run;
     CommandMessage order{CommandMessage::Kind::order, id_, message.challenge, parameters_};
@@ -46,7 +42,6 @@ void CommandSender::handle_timeout(TimePoint now) {
       give_up(to, "the node does not answer; run `waggle doctor` on it");
     if (node.progress.has_ended()) continue;
     sends_.push_back({to, {CommandMessage::Kind::query, id_}});
-    node.asked_at = now;
     due_.emplace(now + query_interval, to);
     next_burst_ = now + burst_interval;
   }

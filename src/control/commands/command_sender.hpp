@@ -26,8 +26,6 @@ struct CommandSend {
 class CommandSender {
  public:
   static constexpr Duration query_interval = std::chrono::milliseconds(250);
-  /// After a report of a second or less to go, so that the end is seen soon.
-  static constexpr Duration final_query_interval = std::chrono::milliseconds(25);
   /// A node that gives no report for so many queries in a row is unreachable.
   static constexpr std::size_t unanswered_queries_max = 120;
   /// Queries to a large cluster are paced, so that the answers do not overflow the socket.
@@ -59,7 +57,6 @@ class CommandSender {
     ops::CommandProgress progress;
     std::uint64_t run = 0;  ///< for which the last order was signed
     std::size_t unanswered = 0;
-    TimePoint asked_at{};
   };
 
   const Identity& identity_;

@@ -25,8 +25,6 @@ namespace {
 namespace asio = boost::asio;
 using RouteJson = nlohmann::ordered_json;
 
-constexpr Duration pause_poll_interval = std::chrono::milliseconds(2);
-
 RouteJson seconds_or_null(std::optional<Duration> time) {
   return time ? RouteJson(to_seconds(*time)) : RouteJson(nullptr);
 }
@@ -94,9 +92,9 @@ class OperatorRoutes::Handlers {
 
   asio::awaitable<void> pause(mirror::HttpExchange* exchange, const ops::ApiRequest* request) {
     const ops::CommandStart started = start_pause(*request);
-    auto outcome = pause_outcome(started);
-    for (; !outcome; outcome = pause_outcome(started)) co_await sleep_for(pause_poll_interval);
-    co_await respond(exchange, *std::move(outcome));
+    co_await deps_.commands.wait_for_end(started.id, Duration::max());
+    ops::ApiResponse response = pause_outcome(started);
+    co_await respond(exchange, std::move(response));
   }
 
   ops::CommandStart start_pause(const ops::ApiRequest& request) {
@@ -110,15 +108,12 @@ class OperatorRoutes::Handlers {
     return command ? deps_.commands.start(*command, {}) : ops::CommandStart{0, problem};
   }
 
-  /// nullopt while the command runs.
-  [[nodiscard]] std::optional<ops::ApiResponse> pause_outcome(
-      const ops::CommandStart& started) const {
+  [[nodiscard]] ops::ApiResponse pause_outcome(const ops::CommandStart& started) const {
     if (!started.problem.empty()) return ops::api_error(400, "NOT_BEGUN", started.problem);
     const auto info = deps_.commands.find(started.id);
     if (!info)
       return ops::api_error(409, "NOT_DONE", "other commands have displaced the result",
                             "repeat the command");
-    if (!info->has_ended()) return std::nullopt;
     if (!info->has_succeeded())
       return ops::api_error(409, "NOT_DONE", info->nodes.front().progress.problem);
     CoreLoop& core = deps_.core;

@@ -2,6 +2,7 @@
 #include "control/jobs/bench_fetch_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/origin_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "node/blobs/fetch/bench_origin.hpp"
@@ -11,7 +12,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include "content/blob_reader_driver.hpp"
 
 namespace waggle::node {
 namespace {

@@ -37,7 +37,7 @@ VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlo
   callbacks.is_stored = [&catalog](const Digest& digest) {
     return catalog.find_blob(digest) != nullptr;
   };
-  callbacks.check_copies = std::bind_front(&Mounts::check_copies, &mounts);
+  callbacks.check_copies = std::bind_front(&MountRepairs::check_copies, &mounts.repairs());
   return callbacks;
 }
 
@@ -79,7 +79,7 @@ void CacheJobs::recover() {
 }
 
 void CacheJobs::start(Duration scrub_period) {
-  mounts_.mark_missing();
+  mounts_.repairs().mark_missing();
   RecoveryWork work = std::exchange(recovery_, {});
   // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});

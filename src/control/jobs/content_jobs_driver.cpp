@@ -8,7 +8,9 @@
 #include "control/jobs/bench_fetch_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/command_subject.hpp"
+#include "control/jobs/images/image_jobs_driver.hpp"
 #include "control/jobs/models/model_job_driver.hpp"
+#include "control/jobs/objects/object_source_driver.hpp"
 #include "control/jobs/pause_control_driver.hpp"
 #include "control/jobs/removal_driver.hpp"
 #include "control/publications/draft.hpp"
@@ -29,8 +31,6 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
-#include "control/jobs/images/image_jobs_driver.hpp"
-#include "control/jobs/objects/object_source_driver.hpp"
 
 namespace waggle::node {
 namespace {
@@ -136,12 +136,12 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
     }
     cache_.mounts().blob_changed(digest);
   });
-  cache_.mounts().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
+  cache_.mounts().repairs().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
 }
 
 ContentJobs::~ContentJobs() {
   core_.inventory().on_blob_changed({});
-  cache_.mounts().on_refetch({});
+  cache_.mounts().repairs().on_refetch({});
 }
 
 void ContentJobs::restore_pause() { pause_->restore(); }

@@ -3,7 +3,9 @@
 #pragma once
 
 #include "base/ids.hpp"
+#include "control/jobs/engine/fetch_job_driver.hpp"
 #include "control/jobs/job_driver.hpp"
+#include "mirror/huggingface/hub_client_driver.hpp"
 #include "ops/commands.hpp"
 #include "ops/http_api.hpp"
 
@@ -13,8 +15,6 @@
 #include <string>
 #include <string_view>
 #include <vector>
-#include "control/jobs/engine/fetch_job_driver.hpp"
-#include "mirror/huggingface/hub_client_driver.hpp"
 
 namespace waggle::node {
 
@@ -98,7 +98,7 @@ class ContentJobs {
       const std::function<std::shared_ptr<CacheJob>(JobId, std::shared_ptr<JobProgress>)>& make);
   [[nodiscard]] JobStart start_fetch(const ops::NodeCommand& command, const Caller& caller,
                                      FetchRequest request);
-  /// See Mounts::on_refetch().
+  /// See MountRepairs::on_refetch().
   void start_repair(const std::string& name, std::vector<std::string> paths);
   [[nodiscard]] JobStart start_removal(const ops::NodeCommand& command, const Caller& caller);
   [[nodiscard]] JobStart start_unpinning(const ops::NodeCommand& command);

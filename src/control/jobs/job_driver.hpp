@@ -1,11 +1,6 @@
 // What all jobs have in common: their interface, and the parts of the node that they use.
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/awaitable.hpp>
-#include <functional>
-#include <memory>
-#include <set>
 #include "base/digest.hpp"
 #include "cache/pin_table.hpp"
 #include "content/blob_store.hpp"
@@ -13,6 +8,13 @@
 #include "content/shared_lookups.hpp"
 #include "control/jobs/engine/trouble.hpp"
 #include "control/jobs/job_table.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <memory>
+#include <set>
 
 namespace waggle::node {
 

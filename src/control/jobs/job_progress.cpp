@@ -38,6 +38,7 @@ void JobProgress::end(TimePoint now) {
   progress_.state = has_failed() ? ops::CommandState::failed : ops::CommandState::done;
   progress_.bytes_per_second = bytes_per_second_of(fetched_bytes_, now - began_);
   samples_.clear();
+  if (on_end_) on_end_();
 }
 
 ops::CommandProgress JobProgress::at(TimePoint now) const {

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -49,6 +50,8 @@ class JobProgress {
   void note_not_found() { progress_.is_not_found = true; }
   void warn(const std::string& text);
   void end(TimePoint now);
+  /// Replaces the one listener, which end() calls.
+  void on_end(std::function<void()> listener) const { on_end_ = std::move(listener); }
 
   [[nodiscard]] bool has_failed() const { return !progress_.problem.empty(); }
   [[nodiscard]] bool has_ended() const { return progress_.has_ended(); }
@@ -61,6 +64,7 @@ class JobProgress {
   [[nodiscard]] ops::CommandProgress own_at(TimePoint now) const;
 
   std::string what_;
+  mutable std::function<void()> on_end_;
   TimePoint began_;
   ops::CommandProgress progress_{ops::CommandState::resolving};
   std::shared_ptr<const JobProgress> followed_;

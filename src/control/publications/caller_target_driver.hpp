@@ -13,18 +13,22 @@ class CallerTarget final : public JobTarget {
   using Kind = mirror::TreeFrame::Kind;
 
   /// @param exchange  must outlive all calls  @pre its response has begun before the first call
-  explicit CallerTarget(mirror::HttpExchange& exchange)
-      : exchange_(exchange), turns_(exchange.executor()) {}
+  /// @param skip  see mirror::SkippedBlobs
+  CallerTarget(mirror::HttpExchange& exchange, std::string skip)
+      : exchange_(exchange), skip_(std::move(skip)), turns_(exchange.executor()) {}
 
   JobStep open(const TargetTree* tree, JobProgress* /*progress*/) override {
     const std::string text = tree->manifest->encode();
+    prefix_ = mirror::SkippedBlobs::prefix_of(as_bytes(text), !tree->sole_reader);
     co_return co_await send(Kind::manifest, tree->sole_reader ? 0 : 1,
                             content::BodyPart::of(as_bytes(text)));
   }
   JobStep begin(std::size_t file, std::vector<mirror::PlacedFile> /*placed*/) override {
     return send(Kind::begin, file, {});
   }
-  [[nodiscard]] bool needs(std::size_t /*file*/) const override { return true; }
+  [[nodiscard]] bool needs(std::size_t file) const override {
+    return !mirror::SkippedBlobs::contains(skip_, prefix_, file);
+  }
   JobStep write(std::size_t file, content::BodyPart part) override {
     return send(Kind::data, file, part);
   }
@@ -48,6 +52,8 @@ class CallerTarget final : public JobTarget {
 
  private:
   mirror::HttpExchange& exchange_;
+  std::string skip_;
+  std::string prefix_;
   Waits turns_;
   std::uint64_t asked_count_ = 0;
   std::uint64_t sent_count_ = 0;

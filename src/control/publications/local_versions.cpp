@@ -39,8 +39,7 @@ cache::PinTable::Filter LocalVersions::outdated_by(const Digest& version, std::u
   }
   std::set<Digest> roots{version};
   for (const Version& one : versions_) {
-    const bool is_fixed = pins.is_pinned(one.snapshot->files.front().digest) &&
-                          pins.contains(fixed_pin_of(*one.snapshot));
+    const bool is_fixed = pins.is_fixed(one.snapshot->pin, one.snapshot->files.front().digest);
     if (is_fixed || kept.contains(one.snapshot->version)) roots.insert(one.snapshot->pin.root);
   }
   return [roots, name = name_](const cache::ImagePin& pin) {

@@ -9,11 +9,6 @@
 
 namespace waggle::node {
 
-/// A second pin of the snapshot's first file, which says that this very version was asked for.
-[[nodiscard]] inline cache::ImagePin fixed_pin_of(const Snapshot& snapshot) {
-  return {snapshot.pin.root, snapshot.pin.name + "@" + snapshot.version};
-}
-
 class LocalVersions {
  public:
   struct Version {

@@ -5,13 +5,13 @@
 #include "content/place.hpp"
 #include "content/shared_lookups.hpp"
 #include "control/snapshots/snapshot.hpp"
+#include "control/snapshots/tree_space.hpp"
 #include "mirror/publications/publication_name.hpp"
 #include "mirror/publications/tree_manifest.hpp"
 #include "ops/commands.hpp"
 
 #include <optional>
 #include <string>
-#include "control/snapshots/tree_space.hpp"
 
 namespace waggle::node {
 

@@ -1,10 +1,12 @@
 // A blob gets its provenance before it is stored, so it is never open to the wrong callers.
 #include "control/publications/publication_blobs_driver.hpp"
 
-#include <sys/stat.h>
-#include <array>
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
+
+#include <sys/stat.h>
+
+#include <array>
 
 namespace waggle::node {
 

@@ -99,7 +99,7 @@ class PublicationSource final : public JobSource {
       made = job_.seal(std::move(snapshot));
     // A pin of the name moves to the newest version; a pin of one version leaves the others alone.
     if (options.pin && !request_.name.version.empty()) {
-      version->second_pin = fixed_pin_of(*made);
+      version->is_pin_fixed = true;
     } else if (options.pin && selection_.empty() && !is_pinned) {
       version->replaced =
           versions().outdated_by(made->pin.root, publication_.owner, 1, job_.deps.pins.table());

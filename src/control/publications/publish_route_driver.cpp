@@ -2,17 +2,17 @@
 // ended.
 #include "control/publications/publish_route_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "control/admin/admin_server_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/publications/caller_target_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "control/publications/publication_job_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <nlohmann/json.hpp>
-#include "base/files/json_text.hpp"
-#include "control/publications/caller_target_driver.hpp"
-#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
@@ -70,7 +70,8 @@ asio::awaitable<void> serve_download(ContentJobs* jobs, mirror::HttpExchange* ex
     if (name == "include") command.include.push_back(value);
     if (name == "exclude") command.exclude.push_back(value);
   }
-  const auto target = std::make_shared<CallerTarget>(*exchange);
+  const auto target =
+      std::make_shared<CallerTarget>(*exchange, request->parameter("skip").value_or(""));
   mirror::CallbackGate<SnapshotPtr> gate(exchange->executor());
   const JobStart job = jobs->get(command, target, gate.callback());
   if (!job.progress) {

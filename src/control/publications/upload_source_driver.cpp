@@ -50,7 +50,8 @@ class UploadSource final : public JobSource {
 
   /// Never 0, so that the uploads of one name take turns.
   std::uint64_t other_missing_bytes() override {
-    return std::max<std::uint64_t>(estimate().certain, 1);
+    const Estimate bytes = estimate();
+    return std::max<std::uint64_t>(bytes.certain + bytes.unproven_twins, 1);
   }
 
   JobStep fetch(FileFetch* file) override {
@@ -116,8 +117,9 @@ class UploadSource final : public JobSource {
   /// The room that the version takes.
   struct Estimate {
     std::uint64_t certain = 0;
-    std::uint64_t doubtful =
-        0;  ///< besides, if the files that were written since the previous version differ from it
+    /// Besides, unless their digests show that the files are here already.
+    std::uint64_t doubtful = 0;
+    std::uint64_t unproven_twins = 0;  ///< of those, the files that only have the size of another
   };
 
   void beat() {
@@ -208,20 +210,40 @@ class UploadSource final : public JobSource {
                : nullptr;
   }
 
+  /// Sizes and digests. Each size also comes without a digest, as the entries of an outline do.
+  [[nodiscard]] std::set<std::pair<std::uint64_t, Digest>> protected_files() const {
+    std::set<std::pair<std::uint64_t, Digest>> files;
+    for (const auto& [id, snapshot] : job_.deps.snapshots.all()) {
+      for (const SnapshotEntry& file : snapshot->files) {
+        if (file.size > Bundler::small_bytes_max &&
+            job_.deps.core.inventory().holds().is_protected(file.digest))
+          files.insert({{file.size, file.digest}, {file.size, Digest()}});
+      }
+    }
+    return files;
+  }
+
   [[nodiscard]] Estimate estimate() const {
     Estimate bytes;
+    std::set<std::pair<std::uint64_t, Digest>> kept = protected_files();
+    std::uint64_t twin_bytes_max = 0;  // a twin takes room only while it is written
     for (const TreeEntry& entry : manifest_.entries) {
       const TreeEntry* base = base_of(entry);
       const bool has_digest = entry.digest != Digest();
       if (base == nullptr || (has_digest && entry.digest != base->digest) ||
           !job_.deps.core.inventory().holds().is_protected(
               previous_->blobs[base->blob].whole.digest)) {
-        bytes.certain += entry.size;
+        const bool is_twin = !kept.emplace(entry.size, entry.digest).second;
+        if (is_twin) twin_bytes_max = std::max(twin_bytes_max, entry.size);
+        if (!is_twin || !has_digest) (is_twin ? bytes.unproven_twins : bytes.certain) += entry.size;
       } else if (!has_digest && (entry.modified_seconds != base->modified_seconds ||
                                  entry.modified_seconds + 1 >= previous_seconds_)) {
         bytes.doubtful += entry.size;
       }
     }
+    bytes.certain += twin_bytes_max;
+    bytes.unproven_twins -= std::min(bytes.unproven_twins, twin_bytes_max);
+    bytes.doubtful += bytes.unproven_twins;
     return bytes;
   }
 

@@ -1,10 +1,11 @@
 // Where and how a job is to mount its files.
 #pragma once
 
+#include "control/jobs/warm_directory.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <string>
-#include "control/jobs/warm_directory.hpp"
 
 namespace waggle::node {
 

@@ -5,12 +5,11 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "content/blob_reader_driver.hpp"
-#include "content/small_blobs_driver.hpp"
+#include "control/jobs/engine/job_core.hpp"
+#include "control/publications/publication.hpp"
 #include "control/snapshots/mount_watch_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
-#include "control/users/user_rules.hpp"
 #include "http/callback_gate_driver.hpp"
-#include "mirror/content_name.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "mirror/mount_tables_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
@@ -28,31 +27,16 @@
 #include <filesystem>
 #include <utility>
 #include <vector>
-#include "control/jobs/engine/job_core.hpp"
-#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::size_t mount_thread_count = 3;
 constexpr std::size_t volume_id_bytes = 16;
 constexpr mode_t closed_folder_mode = 0710;
 constexpr mode_t open_folder_mode = 0711;
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
-
-/// Runs `job` on `threads`. @return its result
-template <typename T>
-asio::awaitable<T> result_on(asio::any_io_executor threads, std::function<T()> job) {
-  const auto result = std::make_shared<T>();
-  const std::function<bool()> work = [result, job = std::move(job)] {
-    *result = job();
-    return true;
-  };
-  co_await run_blocking(threads, work);
-  co_return std::move(*result);
-}
 
 /// The result of a call that may never return.
 template <typename T>
@@ -115,30 +99,6 @@ MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountReq
   return record;
 }
 
-/// The name of this very version, if the protocol has one: a branch or a tag may have moved.
-std::string exact_name_of(const Snapshot& snapshot) {
-  mirror::ContentName name = mirror::read_content_name(snapshot.pin.name);
-  if (auto* model = std::get_if<mirror::ModelReference>(&name)) model->revision = snapshot.version;
-  if (auto* image = std::get_if<mirror::ImageName>(&name)) image->reference = snapshot.version;
-  if (auto* publication = std::get_if<mirror::PublicationName>(&name))
-    publication->version = snapshot.version;
-  return mirror::shown_name(name);
-}
-
-/// Reads a blob from its holders into the cache.
-asio::awaitable<void> fetch_from_holders(content::BlobStore* store, Digest digest,
-                                         std::uint64_t size) {
-  const auto deadline = [] { return std::chrono::steady_clock::now() + std::chrono::seconds(30); };
-  const auto reader = store->open(mirror::blob_of_holders(digest, size, {}), std::nullopt);
-  const auto info = co_await reader->open(deadline());
-  for (std::uint64_t at = 0; info && at < size;) {
-    const mirror::ByteRange rest{at, size - 1};
-    const auto part = co_await reader->next(rest, deadline());
-    if (!part) break;
-    at += part->size;
-  }
-}
-
 }  // namespace
 
 Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
@@ -146,55 +106,32 @@ Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& cont
     : executor_(std::move(executor)),
       core_(core),
       content_(content),
-      store_(data_dir),
-      directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()),
       volume_prefix_(std::move(volume_prefix)),
-      table_(core.inventory()) {
-  content_.local_blobs().on_mounted_lost([this](const Digest& digest) { note_lost(digest); });
-}
-
-Mounts::~Mounts() {
-  content_.local_blobs().on_mounted_lost({});
-  is_stopping_ = true;
-  for (const auto& pool : pools_) {
-    if (!pool) continue;
-    pool->stop();
-    pool->join();
-  }
-}
-
-asio::any_io_executor Mounts::threads(Pool pool) {
-  auto& started = pools_.at(static_cast<std::size_t>(pool));
-  if (!started) started = std::make_unique<asio::thread_pool>(mount_thread_count);
-  return started->get_executor();
-}
-
-asio::any_io_executor Mounts::ordered() {
-  if (!ordered_) ordered_ = strand_of(threads(Pool::records));
-  return ordered_;
-}
+      table_(core.inventory()),
+      folders_(data_dir) {}
 
 void Mounts::load(Snapshots& snapshots) {
   std::error_code error;
-  for (std::filesystem::directory_iterator file(directory_, error), end; !error && file != end;
-       file.increment(error)) {
+  for (std::filesystem::directory_iterator file(folders_.directory(), error), end;
+       !error && file != end; file.increment(error)) {
     const std::string id = file->path().filename().string();
     if (!mirror::is_lower_hex(id, 2 * volume_id_bytes)) continue;
-    const auto text = read_file(record_of(id), limits::MiB, PipeTimeouts{});
+    const auto text = read_file(folders_.record_of(id), limits::MiB, PipeTimeouts{});
     const auto record = text ? MountRecord::decode(*text) : std::nullopt;
-    const auto site = read_file(site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
+    const auto site = read_file(folders_.site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
     const bool is_on_tmpfs = site && site->ends_with(mirror::tmpfs_site_suffix);
     if (record && ((record->kind == "link" && !is_on_tmpfs) || !has_rebooted_since(*record))) {
       restore(id, *record, snapshots);
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
       if (!record && restore_previous(id, snapshots)) continue;
-      ::unlink(record_of(id).c_str());
-      post_task(threads(Pool::trees), [folder = folder_of(id)] { VolumeTree::remove(folder); });
+      ::unlink(folders_.record_of(id).c_str());
+      post_task(folders_.threads(Pool::trees),
+                [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
     } else {
       logger(LogModule::cache)
           .warn("{} is damaged, or of a newer waggled; delete it when {} is no longer mounted",
-                record_of(id), tree_of(id));
+                folders_.record_of(id), tree_of(id));
     }
   }
 }
@@ -203,33 +140,24 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
   std::vector<SnapshotPtr> found;
   for (const std::string& snapshot_id : record.snapshot_ids()) {
     SnapshotPtr snapshot = snapshots.find(snapshot_id);
-    if (!snapshot) snapshot = snapshots.load_file(folder_of(id) + "/" + snapshot_id);
+    if (!snapshot) snapshot = snapshots.load_file(folders_.folder_of(id) + "/" + snapshot_id);
     if (snapshot) found.push_back(std::move(snapshot));
   }
-  const auto site = read_file(site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
+  const auto site = read_file(folders_.site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
   table_.add(core_.now(), id, record, found, site ? *site : "");
   table_.set_ready(core_.now(), id);
-  std::set<std::string> marks;
-  std::error_code error;
-  for (std::filesystem::directory_iterator file(folder_of(id), error), end; !error && file != end;
-       file.increment(error))
-    marks.insert(file->path().string());
-  for (const SnapshotPtr& snapshot : found) {
-    for (const SnapshotEntry& file : snapshot->files) {
-      if (marks.contains(mark_of(id, file.digest))) table_.set_lost(id, file.digest, true);
-    }
-  }
+  repairs_.restore_marks(id);
 }
 
 bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
-  const auto successor = read_file(successor_file_of(id), limits::MiB, PipeTimeouts{});
+  const auto successor = read_file(folders_.successor_file_of(id), limits::MiB, PipeTimeouts{});
   if (!successor) return false;
   const auto record = MountRecord::decode(*successor);
   if (record && has_rebooted_since(*record)) return false;
   PreviousTree tree{record ? "" : *successor, {}};
   std::error_code error;
-  for (std::filesystem::directory_iterator file(folder_of(id), error), end; !error && file != end;
-       file.increment(error)) {
+  for (std::filesystem::directory_iterator file(folders_.folder_of(id), error), end;
+       !error && file != end; file.increment(error)) {
     if (SnapshotPtr snapshot = snapshots.find(file->path().filename()))
       tree.snapshots.push_back(std::move(snapshot));
   }
@@ -242,7 +170,7 @@ bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
 void Mounts::remove_previous_trees() {
   for (const std::string& id : table_.take_ended_previous())
     post_task(content_.payload().ordered_workers(),
-              [folder = folder_of(id)] { VolumeTree::remove(folder); });
+              [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
 }
 
 bool Mounts::make_disk_room(std::uint64_t bytes) {
@@ -250,31 +178,6 @@ bool Mounts::make_disk_room(std::uint64_t bytes) {
   const bool has_freed = bytes > room && table_.end_previous_for_room(bytes - room);
   remove_previous_trees();
   return has_freed;
-}
-
-void Mounts::mark_missing() {
-  for (const auto& [id, volume] : all()) {
-    for (const SnapshotPtr& snapshot : volume.snapshots) {
-      for (const SnapshotEntry& file : snapshot->files) {
-        if (file.size > 0 && !core_.inventory().size_here(file.digest)) mark_lost(id, file.digest);
-      }
-    }
-  }
-}
-
-bool Mounts::mark_lost(const std::string& id, const Digest& digest) {
-  if (!table_.set_lost(id, digest, true)) return false;
-  post_task(ordered(), [path = mark_of(id, digest)] {
-    static_cast<void>(write_file_atomically(path, "", 0600));
-  });
-  return true;
-}
-
-VolumeTree Mounts::volume_tree(const std::string& id) const {
-  const Volume& volume = all().at(id);
-  return {store_, tree_of(id), volume.snapshots, volume.record, sole_reader_of(volume), [this] {
-            return is_stopping_.load();
-          }};
 }
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
@@ -348,31 +251,31 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   }
   if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile"};
   const std::string other = table_.tree_with_copies(*snapshots.front(), id);
-  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign, is_new,
-                                                    sibling = other.empty() ? "" : tree_of(other),
-                                                    snapshots, is_for_pod, directory = directory_,
-                                                    site = all().at(id).site,
-                                                    site_file = site_file_of(id),
-                                                    folder = folder_of(id)] {
-    if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
-    if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
-    // Without a spare copy, one damaged file would cost the mount its name and its holds.
-    for (const SnapshotPtr& snapshot : snapshots) {
-      const std::string spare = folder + "/" + snapshot->id();
-      if (::access(spare.c_str(), F_OK) != 0)
-        static_cast<void>(write_file_atomically(spare, snapshot->encode(), 0600));
-    }
-    if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
-    VolumeTree::Outcome built = tree.build(foreign, sibling);
-    const std::string problem =
-        is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
-    if (!problem.empty())
-      logger(LogModule::cache)
-          .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t", problem);
-    return built;
-  };
+  const std::function<VolumeTree::Outcome()> job =
+      [tree = folders_.open_tree(id, all().at(id)), foreign, is_new,
+       sibling = other.empty() ? "" : tree_of(other), snapshots, is_for_pod,
+       directory = folders_.directory(), site = all().at(id).site,
+       site_file = folders_.site_file_of(id), folder = folders_.folder_of(id)] {
+        if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
+        if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
+        // Without a spare copy, one damaged file would cost the mount its name and its holds.
+        for (const SnapshotPtr& snapshot : snapshots) {
+          const std::string spare = folder + "/" + snapshot->id();
+          if (::access(spare.c_str(), F_OK) != 0)
+            static_cast<void>(write_file_atomically(spare, snapshot->encode(), 0600));
+        }
+        if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
+        VolumeTree::Outcome built = tree.build(foreign, sibling);
+        const std::string problem =
+            is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
+        if (!problem.empty())
+          logger(LogModule::cache)
+              .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t",
+                    problem);
+        return built;
+      };
   const asio::any_io_executor executor =
-      threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
+      folders_.threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
   const std::uint64_t room = core_.inventory().disk_room_bytes();
   VolumeTree::Outcome outcome = co_await result_on(executor, job);
   if (is_new && outcome.unplanned_bytes > room)
@@ -389,7 +292,8 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   }
   // A release during the build may have missed files.
   if (!all().contains(id))
-    post_task(ordered(), [folder = folder_of(id)] { VolumeTree::remove(folder); });
+    post_task(folders_.ordered(),
+              [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
   // Opened before the release, after which a new file could get the inode. A missing one is dropped
   // here.
   std::map<Digest, cache::BlobHandle> damaged;
@@ -461,14 +365,15 @@ asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
 asio::awaitable<bool> Mounts::lend(std::string id) {
   if (!all().contains(id) || !all().at(id).record.kind.empty()) co_return false;
   table_.set_ready(core_.now(), id);
-  const std::function<bool()> open = [folder = folder_of(id)] {
+  const std::function<bool()> open = [folder = folders_.folder_of(id)] {
     return ::chmod(folder.c_str(), open_folder_mode) == 0;
   };
-  co_return co_await run_blocking(ordered(), open);
+  co_return co_await run_blocking(folders_.ordered(), open);
 }
 
 asio::awaitable<std::string> Mounts::save(std::string id) {
-  const std::function<std::string()> job = [path = record_of(id), folder = folder_of(id),
+  const std::function<std::string()> job = [path = folders_.record_of(id),
+                                            folder = folders_.folder_of(id),
                                             record = all().at(id).record]() mutable {
     note_boot(record);
     ::chmod(folder.c_str(),
@@ -476,7 +381,7 @@ asio::awaitable<std::string> Mounts::save(std::string id) {
     const auto written = write_file_atomically(path, record.encode(), 0600);
     return written ? std::string() : "cannot write " + path + ": " + written.error().message();
   };
-  co_return co_await result_on(ordered(), job);
+  co_return co_await result_on(folders_.ordered(), job);
 }
 
 asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
@@ -488,8 +393,9 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
   if (table_.previous().contains(id)) successor = table_.previous().at(id).successor;
   if (!successor) ended.push_back(id);
   const std::function<bool()> job = [snapshots, ended, successor,
-                                     successor_file = successor_file_of(id), store = store_,
-                                     record = record_of(id), directory = directory_ + "/"] {
+                                     successor_file = folders_.successor_file_of(id),
+                                     store = folders_.store(), record = folders_.record_of(id),
+                                     directory = folders_.directory() + "/"] {
     if (successor == "") {
       ::rename(record.c_str(), successor_file.c_str());
     } else if (successor) {
@@ -504,7 +410,7 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
     }
     return true;
   };
-  co_await run_blocking(ordered(), job);
+  co_await run_blocking(folders_.ordered(), job);
 }
 
 asio::awaitable<void> Mounts::release_unconfirmed(std::string id) {
@@ -573,7 +479,7 @@ asio::awaitable<void> Mounts::release_ended() {
                   changing_.contains(volume.record.directory)};
   const std::function<Sightings()> look = [this, places] { return look_at_all(places, looks_); };
   const TimePoint looked_at = core_.now();
-  const Sightings sightings = co_await result_on(threads(Pool::records), look);
+  const Sightings sightings = co_await result_on(folders_.threads(Pool::records), look);
   std::vector<std::string> ended;
   std::vector<std::string> changed;
   for (const auto& [id, sighting] : sightings) {
@@ -594,100 +500,9 @@ asio::awaitable<void> Mounts::release_ended() {
   }
 }
 
-void Mounts::note_lost(const Digest& digest) {
-  for (const auto& [id, volume] : all()) {
-    for (const SnapshotPtr& snapshot : volume.snapshots) {
-      const auto file = std::ranges::find(snapshot->files, digest, &SnapshotEntry::digest);
-      if (file == snapshot->files.end() || !mark_lost(id, digest) || volume.record.is_for_copy())
-        continue;
-      logger(LogModule::cache)
-          .error(
-              "{} in {} may have wrong bytes; it is replaced from a peer or the origin, or else "
-              "after `waggle warm {}`",
-              loggable(file->path), loggable(volume.record.directory),
-              loggable(exact_name_of(*snapshot)));
-    }
-  }
-}
-
-asio::awaitable<std::set<Digest>> Mounts::check_copies(Digest manifest) {
-  std::map<std::string, VolumeTree> trees;
-  for (const auto& [id, volume] : all()) {
-    if (!volume.ready_at || volume.snapshots.empty()) continue;
-    const Snapshot& first = *volume.snapshots.front();
-    if (!first.files.empty() && first.files.front().digest == manifest && Publication::of(first))
-      trees.emplace(id, volume_tree(id));
-  }
-  const auto sound_inodes = std::make_shared<std::set<std::uint64_t>>();
-  std::set<Digest> damaged;
-  for (const auto& entry : trees) {
-    const std::function<std::set<Digest>()> job = [tree = entry.second, sound_inodes] {
-      return tree.damaged_copies(*sound_inodes);
-    };
-    const std::set<Digest> blobs = co_await result_on(threads(Pool::copies), job);
-    if (blobs.empty() || !all().contains(entry.first)) continue;
-    logger(LogModule::cache)
-        .error("files in {} have wrong bytes; they are repaired from the cache",
-               loggable(all().at(entry.first).record.directory));
-    for (const Digest& blob : blobs) mark_lost(entry.first, blob);
-    damaged.insert(blobs.begin(), blobs.end());
-  }
-  co_return damaged;
-}
-
-asio::awaitable<void> Mounts::repair(std::string id) {
-  if (!all().contains(id)) co_return;
-  std::set<Digest> back;
-  const std::set<Digest> lost = all().at(id).lost;
-  for (const Digest& digest : lost) {
-    const auto size = core_.distributor().known_size(digest);
-    if (core_.inventory().catalog().find_blob(digest) != nullptr) {
-      back.insert(digest);
-    } else if (size) {
-      co_await fetch_from_holders(&content_.store(), digest, *size);
-    }
-  }
-  refetch(id);
-  if (back.empty() || !all().contains(id)) co_return;
-  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back,
-                                                    kind = all().at(id).record.kind] {
-    // An overlay goes on showing a file that was replaced below it.
-    return kind == "overlay" ? tree.rewrite(back) : tree.relink(back);
-  };
-  const VolumeTree::Outcome outcome = co_await result_on(threads(Pool::trees), job);
-  const auto volume = all().find(id);
-  if (volume == all().end() || !outcome.problem.empty()) co_return;
-  for (const Digest& digest : back) {
-    table_.set_lost(id, digest, false);
-    post_task(ordered(), [path = mark_of(id, digest)] { ::unlink(path.c_str()); });
-  }
-  logger(LogModule::cache)
-      .info("repaired {}; processes that had its files open must open them again",
-            loggable(volume->second.record.directory));
-}
-
-void Mounts::refetch(const std::string& id) {
-  if (!all().contains(id) || !refetch_) return;
-  const Volume& volume = all().at(id);
-  std::map<std::string, std::vector<std::string>> paths;
-  for (const SnapshotPtr& snapshot : volume.snapshots) {
-    for (const SnapshotEntry& file : snapshot->files) {
-      if (volume.lost.contains(file.digest) && !content_.store().is_available(file.digest) &&
-          !Publication::of(*snapshot))
-        paths[exact_name_of(*snapshot)].push_back(file.path);
-    }
-  }
-  if (paths.empty() || !table_.take_refetch(core_.now(), id)) return;
-  for (auto& [name, files] : paths) refetch_(name, std::move(files));
-}
-
 asio::awaitable<void> Mounts::run_upkeep() {
   co_await sweep_until(content::no_deadline);
-  std::vector<std::string> damaged;
-  for (const auto& [id, volume] : all()) {
-    if (!volume.lost.empty() && !volume.record.kind.empty()) damaged.push_back(id);
-  }
-  for (const std::string& id : damaged) co_await repair(id);
+  co_await repairs_.repair_all();
   is_in_upkeep_ = false;
 }
 

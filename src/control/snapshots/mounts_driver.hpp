@@ -1,19 +1,19 @@
-// Runs the VolumeTable: builds, watches, repairs and removes the trees under volumes/.
+// Runs the VolumeTable: builds, watches and removes the trees under volumes/.
 // Design: docs/design/snapshots.md.
 #pragma once
 
+#include "base/io/waits_driver.hpp"
 #include "base/time.hpp"
 #include "control/jobs/warm_directory.hpp"
 #include "control/snapshots/directory_calls_driver.hpp"
+#include "control/snapshots/mount_repairs_driver.hpp"
+#include "control/snapshots/mount_request.hpp"
+#include "control/snapshots/volume_folders_driver.hpp"
 #include "control/snapshots/volume_table.hpp"
-#include "control/snapshots/volume_tree_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/thread_pool.hpp>
 
-#include <array>
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -21,8 +21,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include "base/io/waits_driver.hpp"
-#include "control/snapshots/mount_request.hpp"
 
 namespace waggle::node {
 
@@ -43,14 +41,12 @@ class Mounts {
   /// @param volume_prefix  from volume_prefix_of()
   Mounts(boost::asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
          const std::string& data_dir, std::string volume_prefix);
-  ~Mounts();
+  ~Mounts() = default;
   Mounts(const Mounts&) = delete;
   Mounts& operator=(const Mounts&) = delete;
 
   /// Blocks. @pre the catalog is restored, and nothing has been evicted yet
   void load(Snapshots& snapshots);
-  /// Marks the files whose blobs have gone while waggled was down. @pre the slices are restored too
-  void mark_missing();
   /// Returns the existing volume if it has the same directory, site, files and layout, after it has
   /// undone any changes to its tree.
   [[nodiscard]] boost::asio::awaitable<Created> create(std::vector<SnapshotPtr> snapshots,
@@ -60,8 +56,8 @@ class Mounts {
   [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
   /// Lets the caller read an unconfirmed volume, whose time begins anew. False if it has ended.
   [[nodiscard]] boost::asio::awaitable<bool> lend(std::string id);
-  /// Ends the holds at once, and removes the tree. Does nothing for an unknown id. @param is_blind
-  /// see VolumeTable::release()
+  /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
+  /// @param is_blind  see VolumeTable::release()
   boost::asio::awaitable<void> release(std::string id, bool is_blind = false);
   boost::asio::awaitable<void> release_unconfirmed(std::string id);
   /// Releases the volume, unless waggled sees a mount of it. It is then kept until that has ended.
@@ -79,12 +75,6 @@ class Mounts {
   /// Deletes trees of released volumes if `bytes` fit onto the disk without them. @return whether
   /// it has
   bool make_disk_room(std::uint64_t bytes);
-  /// Hashes the copied files of a publication's mounts, and has the damaged ones repaired.
-  /// @return the blobs of those
-  boost::asio::awaitable<std::set<Digest>> check_copies(Digest manifest);
-  /// Names who is asked to fetch damaged files again that no node holds.
-  using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
-  void on_refetch(Refetch refetch) { refetch_ = std::move(refetch); }
   /// Sweeps, and repairs the files of damaged blobs.
   void upkeep();
 
@@ -92,12 +82,11 @@ class Mounts {
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return table_.all(); }
   [[nodiscard]] const VolumeTable& table() const { return table_; }
   [[nodiscard]] const std::string& volume_prefix() const { return volume_prefix_; }
-  [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
+  [[nodiscard]] std::string tree_of(const std::string& id) const { return folders_.tree_of(id); }
+  [[nodiscard]] MountRepairs& repairs() { return repairs_; }
 
  private:
-  /// Long work of one kind does not delay the others. `copies` builds the trees for 0.4.0's `waggle
-  /// get`.
-  enum class Pool : std::uint8_t { records, trees, copies };
+  using Pool = VolumeFolders::Pool;
   /// The result of a change to a user's directory.
   struct Changed {
     std::string problem{};
@@ -105,30 +94,10 @@ class Mounts {
     std::string warning{};
   };
 
-  /// Other users may enter it only for a link, because every mount table shows a bind mount's id.
-  [[nodiscard]] std::string folder_of(const std::string& id) const { return directory_ + "/" + id; }
-  [[nodiscard]] std::string record_of(const std::string& id) const {
-    return folder_of(id) + ".mount";
-  }
-  [[nodiscard]] std::string site_file_of(const std::string& id) const {
-    return folder_of(id) + "/site";
-  }
-  /// Marks a previous tree. It has the id of its successor, or else the record that the volume had.
-  [[nodiscard]] std::string successor_file_of(const std::string& id) const {
-    return folder_of(id) + "/successor";
-  }
   /// @return false if the folder is not that of a previous tree
   bool restore_previous(const std::string& id, Snapshots& snapshots);
   void remove_previous_trees();
-  [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
-  /// An empty file that says that the volume's copy of the blob may be wrong.
-  [[nodiscard]] std::string mark_of(const std::string& id, const Digest& blob) const {
-    return folder_of(id) + "/damaged-" + blob.hex();
-  }
   void restore(const std::string& id, const MountRecord& record, Snapshots& snapshots);
-  /// @return whether the mark is new
-  bool mark_lost(const std::string& id, const Digest& digest);
-  void note_lost(const Digest& digest);
   boost::asio::awaitable<Created> create_alone(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request);
   boost::asio::awaitable<Created> build(std::vector<SnapshotPtr> snapshots, MountRequest request);
@@ -142,22 +111,13 @@ class Mounts {
   boost::asio::awaitable<void> sweep_until(std::chrono::steady_clock::time_point deadline);
   boost::asio::awaitable<void> run_sweeps();
   boost::asio::awaitable<void> release_ended();
-  boost::asio::awaitable<void> repair(std::string id);
-  void refetch(const std::string& id);
   boost::asio::awaitable<void> run_upkeep();
-  /// A pool's threads start with its first use.
-  [[nodiscard]] boost::asio::any_io_executor threads(Pool pool);
-  /// For the records, which must keep their order.
-  [[nodiscard]] boost::asio::any_io_executor ordered();
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   ContentPath& content_;
-  cache::StorePaths store_;
-  std::string directory_;
   std::string volume_prefix_;
   VolumeTable table_;
-  Refetch refetch_;
   std::vector<std::function<void()>> next_sweep_;  ///< its waiters
   Waits turns_{executor_};          ///< for the next two, and for trees that are being built
   std::set<std::string> creating_;  ///< directories for which create() is running
@@ -165,9 +125,8 @@ class Mounts {
   DirectoryCalls looks_;            ///< belongs to the running sweep
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
-  std::atomic<bool> is_stopping_ = false;
-  std::array<std::unique_ptr<boost::asio::thread_pool>, 3> pools_;
-  boost::asio::any_io_executor ordered_;
+  VolumeFolders folders_;  ///< its threads end before `looks_`
+  MountRepairs repairs_{core_, content_, table_, folders_};
 };
 
 }  // namespace waggle::node

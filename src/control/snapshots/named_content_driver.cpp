@@ -181,7 +181,6 @@ std::vector<NameRow> NamedContent::rows(bool with_holders) {
   for (const auto& [id, snapshot] : snapshots_.all()) {
     const Snapshots::State state = snapshots_.state_of(*snapshot);
     if (state.is_pinned) bare_pins.erase(snapshot->pin);
-    if (Publication::of(*snapshot)) bare_pins.erase(fixed_pin_of(*snapshot));
     if (!state.is_complete && !state.has_any_blob && !mounted.contains(id)) continue;
     rows.push_back({snapshot->pin.name, snapshot->version, snapshot->selection, snapshot->bytes,
                     state.have_bytes, state.is_complete, state.is_pinned, mounted.contains(id)});

@@ -1,9 +1,10 @@
 // What a mount takes of the disk besides its blobs. A core.
 #pragma once
 
+#include "mirror/publications/tree_manifest.hpp"
+
 #include <algorithm>
 #include <cstdint>
-#include "mirror/publications/tree_manifest.hpp"
 
 namespace waggle::node {
 

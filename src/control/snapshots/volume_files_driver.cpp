@@ -1,14 +1,16 @@
 // All links to a blob have one mode, which the first of them chooses.
 #include "control/snapshots/volume_files_driver.hpp"
 
+#include "base/io/descriptor_driver.hpp"
+#include "cache/error.hpp"
+
 #include <fcntl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
 #include <array>
 #include <mutex>
-#include "base/io/descriptor_driver.hpp"
-#include "cache/error.hpp"
 
 namespace waggle::node {
 

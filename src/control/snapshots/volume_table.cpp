@@ -3,11 +3,11 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256.hpp"
+#include "control/publications/publication.hpp"
 #include "node/store/inventory.hpp"
 
 #include <algorithm>
 #include <utility>
-#include "control/publications/publication.hpp"
 
 namespace waggle::node {
 namespace {
@@ -63,8 +63,10 @@ VolumeTable::~VolumeTable() { inventory_.set_use_test({}); }
 void VolumeTable::add(TimePoint now, const std::string& id, MountRecord record,
                       std::vector<SnapshotPtr> snapshots, const std::string& site) {
   WAGGLE_ASSERT(!volumes_.contains(id));
-  inventory_.disk_taken(bytes_of_further_trees(snapshots));
+  const std::uint64_t bytes = bytes_of_further_trees(snapshots);
+  inventory_.disk_taken(bytes);
   Volume& volume = volumes_[id];
+  set_unwritten(volume, bytes);
   volume.record = std::move(record);
   volume.site = site.empty() ? id : site;
   set_snapshots(now, volume, std::move(snapshots));
@@ -95,7 +97,15 @@ std::string VolumeTable::reuse(TimePoint now, const MountRecord& wanted,
 }
 
 void VolumeTable::set_ready(TimePoint now, const std::string& id) {
-  if (Volume* volume = find(id)) volume->ready_at = now;
+  Volume* volume = find(id);
+  if (volume == nullptr) return;
+  volume->ready_at = now;
+  set_unwritten(*volume, 0);
+}
+
+void VolumeTable::set_unwritten(Volume& volume, std::uint64_t bytes) {
+  unwritten_bytes_ += bytes - std::exchange(volume.unwritten_bytes, bytes);
+  inventory_.set_unwritten(unwritten_bytes_);
 }
 
 std::optional<VolumeTable::Verdict> VolumeTable::confirm(const std::string& id,
@@ -149,6 +159,7 @@ bool VolumeTable::release(TimePoint now, const std::string& id, bool is_blind) {
   const auto volume = volumes_.extract(id);
   if (!volume) return false;
   Volume& ended = volume.mapped();
+  set_unwritten(ended, 0);
   if (is_blind && !ended.is_known_unused && !ended.record.kind.empty()) {
     add_previous(id, {"", ended.snapshots});
   } else if (is_attached(ended.replaced_by) && ended.lost.empty()) {

@@ -2,6 +2,7 @@
 // all that time. A core. Design: docs/design/snapshots.md.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "control/snapshots/snapshot.hpp"
 
@@ -11,7 +12,6 @@
 #include <set>
 #include <string>
 #include <vector>
-#include "base/backoff.hpp"
 
 namespace waggle::node {
 
@@ -63,6 +63,7 @@ struct Volume : VolumeState {
   TimePoint next_refetch{};
   Backoff refetches{{std::chrono::seconds(10), std::chrono::hours(1)}};
   std::uint64_t unplanned_bytes = 0;  ///< see VolumeTree::Outcome
+  std::uint64_t unwritten_bytes = 0;  ///< reserved until its tree is built
 
   /// @param wanted_site  empty: any
   [[nodiscard]] bool is_at(const std::string& directory, const std::string& wanted_site) const {
@@ -143,8 +144,8 @@ class VolumeTable {
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
   [[nodiscard]] const std::map<std::string, PreviousTree>& previous() const { return previous_; }
-  /// The id of a tree that has, or will have, the snapshot's copied files; else empty. @param own
-  /// a volume that does not count
+  /// The id of a tree that has, or will have, the snapshot's copied files; else empty.
+  /// @param own  a volume that does not count
   [[nodiscard]] std::string tree_with_copies(const Snapshot& snapshot,
                                              const std::string& own = {}) const;
   [[nodiscard]] std::uint64_t bytes_of_further_tree(const Snapshot& snapshot) const;
@@ -163,12 +164,14 @@ class VolumeTable {
   [[nodiscard]] bool is_attached(const std::string& id) const;
   [[nodiscard]] std::uint64_t bytes_of_further_trees(
       const std::vector<SnapshotPtr>& snapshots) const;
+  void set_unwritten(Volume& volume, std::uint64_t bytes);
   void set_snapshots(TimePoint now, Volume& volume, std::vector<SnapshotPtr> snapshots);
 
   Inventory& inventory_;
   std::map<std::string, Volume> volumes_;
   std::map<std::string, PreviousTree> previous_;
   std::uint64_t previous_count_ = 0;
+  std::uint64_t unwritten_bytes_ = 0;  ///< of all volumes
   TimePoint next_touch_{};
 };
 

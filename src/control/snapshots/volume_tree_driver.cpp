@@ -2,11 +2,13 @@
 #include "control/snapshots/volume_tree_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/parallel_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
 #include "control/publications/publication.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "mirror/trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -17,8 +19,6 @@
 #include <mutex>
 #include <system_error>
 #include <vector>
-#include "base/io/parallel_driver.hpp"
-#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::node {
 namespace {

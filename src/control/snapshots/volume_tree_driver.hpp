@@ -4,6 +4,7 @@
 
 #include "cache/io/store_driver.hpp"
 #include "cache/store_paths.hpp"
+#include "control/snapshots/volume_files_driver.hpp"
 #include "control/snapshots/volume_layout.hpp"
 
 #include <functional>
@@ -11,7 +12,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include "control/snapshots/volume_files_driver.hpp"
 
 namespace waggle::node {
 

@@ -6,13 +6,13 @@
 #include "content/blob_store.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
+#include "mirror/huggingface/unproven_ranges.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
 #include <functional>
 #include <string>
 #include <vector>
-#include "mirror/huggingface/unproven_ranges.hpp"
 
 namespace waggle::mirror {
 

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "mirror/trees/tree_file.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +13,6 @@
 #include <string>
 #include <string_view>
 #include <vector>
-#include "mirror/trees/tree_file.hpp"
 
 namespace waggle::mirror {
 

@@ -2,13 +2,14 @@
 // to be wrong, those clients must not complete it from good ranges. A core.
 #pragma once
 
+#include "base/time.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include "base/time.hpp"
 
 namespace waggle::mirror {
 

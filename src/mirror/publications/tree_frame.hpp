@@ -2,8 +2,12 @@
 // Format: docs/reference/publication-format.md.
 #pragma once
 
-#include <cstdint>
 #include "base/bytes.hpp"
+#include "base/digest.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
 
 namespace waggle::mirror {
 
@@ -33,6 +37,23 @@ struct TreeFrame {
   [[nodiscard]] static TreeFrame decode(ByteView head) {
     return {static_cast<Kind>(head[0]), load_le<std::uint32_t>(head.subspan(1)),
             load_le<std::uint32_t>(head.subspan(5))};
+  }
+};
+
+/// The parameter `skip`: the blobs whose files the caller has already.
+struct SkippedBlobs {
+  static constexpr std::string_view all = "all";
+  /// Keeps the request's target below its limit. Later blobs are always sent.
+  static constexpr std::size_t count_max = 16'384;
+
+  /// The start of the parameter, which ties the indexes to their manifest and the files' rights.
+  [[nodiscard]] static std::string prefix_of(ByteView manifest, bool is_public) {
+    return sha256_of(manifest).hex() + (is_public ? "-public-" : "-private-");
+  }
+  [[nodiscard]] static bool contains(std::string_view skip, std::string_view prefix,
+                                     std::size_t blob) {
+    const std::size_t at = prefix.size() + blob;
+    return skip == all || (skip.starts_with(prefix) && at < skip.size() && skip[at] == '1');
   }
 };
 

@@ -88,8 +88,10 @@ const TreeEntry* TreeManifest::find(std::string_view path) const {
 
 TreeManifest TreeManifest::select(const ModelFilter& filter) const {
   std::set<std::string_view> wanted;
+  const ModelFilter exclusions{{}, filter.exclude};
   for (const TreeEntry& entry : entries) {
     if (!filter.accepts(entry.path)) continue;
+    if (entry.kind == TreeEntry::Kind::directory && !exclusions.accepts(entry.path + "/")) continue;
     for (std::string_view path = entry.path; wanted.insert(path).second;)
       path = path.substr(0, path.rfind('/'));
   }

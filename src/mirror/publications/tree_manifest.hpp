@@ -6,12 +6,12 @@
 #include "base/limits.hpp"
 #include "content/blob_writer.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "mirror/trees/tree_file.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
-#include "mirror/trees/tree_file.hpp"
 
 namespace waggle::mirror {
 

@@ -1,9 +1,10 @@
 // Cuts the bytes of one blob or object into the files of a TreeWriter. Every call blocks.
 #pragma once
 
+#include "mirror/trees/tree_writer_driver.hpp"
+
 #include <list>
 #include <vector>
-#include "mirror/trees/tree_writer_driver.hpp"
 
 namespace waggle::mirror {
 

@@ -1,7 +1,11 @@
 // A git sha1 covers a header with the size, then the content.
 #include "mirror/trees/file_hasher_driver.hpp"
 
+#include "base/blob_layout.hpp"
+#include "base/crypto/sha256.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/parallel_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 
 #include <openssl/evp.h>
@@ -13,10 +17,6 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
-#include "base/blob_layout.hpp"
-#include "base/crypto/sha256.hpp"
-#include "base/io/parallel_driver.hpp"
-#include "base/io/read_file_driver.hpp"
 
 namespace waggle::mirror {
 namespace {
@@ -57,9 +57,7 @@ bool chunk_links_starts(int descriptor, const TreeFile& file, const std::vector<
   const std::uint64_t end = hash.length() + layout.chunk_size(ChunkIndex{index});
   for (Bytes piece; hash.length() < end; hash.update(piece)) {
     piece.resize(std::min<std::uint64_t>(file_piece_bytes, end - hash.length()));
-    if (::pread(descriptor, piece.data(), piece.size(), static_cast<off_t>(hash.length())) !=
-        std::ssize(piece))
-      return false;
+    if (!read_piece(descriptor, hash.length(), piece)) return false;
   }
   return index + 1 < starts.size() ? hash.midstate() == starts[index + 1]
                                    : hash.finish() == file.digest();
@@ -102,6 +100,16 @@ bool FileHasher::matches() {
     return EVP_DigestFinal_ex(context.get(), as_uchar(MutableByteView(hash)), &size) == 1 &&
            to_hex(ByteView(hash).first(size)) == expected_;
   });
+}
+
+bool read_piece(int descriptor, std::uint64_t offset, MutableByteView piece) {
+  for (std::size_t done = 0; done < piece.size();) {
+    const ssize_t count =
+        ::pread(descriptor, &piece[done], piece.size() - done, static_cast<off_t>(offset + done));
+    if (count == 0 || (count < 0 && errno != EINTR)) return false;
+    if (count > 0) done += static_cast<std::size_t>(count);
+  }
+  return true;
 }
 
 Result<void> read_pieces(int descriptor, const std::function<bool()>& is_cancelled,
@@ -147,7 +155,7 @@ bool has_content(int descriptor, const TreeFile& file, const HashOptions& option
   // The mark of another hash of the same kind proves that the content differs.
   if (mark.size() == wanted.size() && mark.ends_with(wanted.substr(file.hash.size())))
     return mark == wanted;
-  // A publication's bytes arrive anyway, and writing them is quicker than a serial hash.
+  // To copy a publication's large file from the cluster is quicker than to hash it in order.
   if (is_version(file.hash) || (file.modified_seconds && file.size >= marked_file_bytes_min))
     return false;
   return has_hash(descriptor, file, options);

@@ -3,6 +3,8 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "base/limits.hpp"
+#include "mirror/trees/tree_file.hpp"
 
 #include <openssl/types.h>
 
@@ -10,9 +12,6 @@
 #include <memory>
 #include <string>
 #include <vector>
-#include "base/error.hpp"
-#include "base/limits.hpp"
-#include "mirror/trees/tree_file.hpp"
 
 namespace waggle::mirror {
 
@@ -39,6 +38,8 @@ class FileHasher {
   std::vector<Context> contexts_;  ///< one for each meaning that the hash may have
 };
 
+/// Fills all of `piece`. False after an error, or if the file ends earlier.
+[[nodiscard]] bool read_piece(int descriptor, std::uint64_t offset, MutableByteView piece);
 /// Hands the whole file to `take`, piece by piece, until that returns false. The descriptor's
 /// position is left alone. Errors: the system's; operation_canceled.
 [[nodiscard]] Result<void> read_pieces(int descriptor, const std::function<bool()>& is_cancelled,

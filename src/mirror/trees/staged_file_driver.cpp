@@ -1,15 +1,17 @@
 // A file that continues an earlier run is hashed at its end, when waggled may have its midstates.
 #include "mirror/trees/staged_file_driver.hpp"
 
+#include "mirror/trees/tree_rights_driver.hpp"
+
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::mirror {
 
@@ -87,7 +89,7 @@ ModelResult<void> StagedFile::append(int source, std::uint64_t offset, std::uint
       continue;
     }
     buffer.resize(std::min(left, copy_buffer_bytes));
-    if (::pread(source, buffer.data(), buffer.size(), from) != std::ssize(buffer))
+    if (!read_piece(source, static_cast<std::uint64_t>(from), buffer))
       return ModelError{"cannot read the cached copy of " + quote_name(file_.path), true};
     if (auto appended = append(buffer); !appended) return appended;
   }

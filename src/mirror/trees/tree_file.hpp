@@ -1,10 +1,11 @@
 // One entry of a directory tree, whatever its source is.
 #pragma once
 
+#include "base/digest.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <string>
-#include "base/digest.hpp"
 
 namespace waggle::mirror {
 

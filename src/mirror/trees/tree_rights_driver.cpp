@@ -1,13 +1,15 @@
 // Every entry has the rights, because the target may exist and be open to all.
 #include "mirror/trees/tree_rights_driver.hpp"
 
+#include "base/io/read_file_driver.hpp"
+#include "base/io/user_ids_driver.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
 #include <cstdlib>
 #include <system_error>
-#include "base/io/read_file_driver.hpp"
-#include "base/io/user_ids_driver.hpp"
 
 namespace waggle::mirror {
 

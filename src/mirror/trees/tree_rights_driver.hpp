@@ -1,13 +1,15 @@
 // Who may read a written tree, and how its directories are opened without following links.
 #pragma once
 
+#include "base/io/descriptor_driver.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
 #include <sys/types.h>
+
 #include <cerrno>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include "base/io/descriptor_driver.hpp"
-#include "mirror/huggingface/model_reference.hpp"
 
 namespace waggle::mirror {
 
@@ -36,8 +38,5 @@ struct TreeRights {
 /// @param creates  how missing directories are made; nullptr: they are not
 [[nodiscard]] Descriptor open_directory_of(int root, const std::string& path,
                                            const TreeRights* creates);
-[[nodiscard]] inline std::string descriptor_path(int descriptor) {
-  return "/proc/self/fd/" + std::to_string(descriptor);
-}
 
 }  // namespace waggle::mirror

@@ -9,15 +9,15 @@
 
 #include "base/bytes.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "mirror/trees/leftovers_driver.hpp"
+#include "mirror/trees/staged_file_driver.hpp"
+#include "mirror/trees/tree_rights_driver.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>
 #include <string>
-#include "mirror/trees/leftovers_driver.hpp"
-#include "mirror/trees/staged_file_driver.hpp"
-#include "mirror/trees/tree_rights_driver.hpp"
 
 namespace waggle::mirror {
 

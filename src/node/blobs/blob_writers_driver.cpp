@@ -1,6 +1,7 @@
 // A blob is held from before its commit, so that no eviction can come between.
 #include "node/blobs/blob_writers_driver.hpp"
 
+#include "base/crypto/sha256_steps.hpp"
 #include "base/io/async_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
 #include "http/error.hpp"
@@ -10,7 +11,6 @@
 #include <atomic>
 #include <mutex>
 #include <utility>
-#include "base/crypto/sha256_steps.hpp"
 
 namespace waggle::node {
 namespace {

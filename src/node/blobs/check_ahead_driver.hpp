@@ -1,9 +1,10 @@
 // Verifies the chunks of a complete blob in parallel, ahead of their reader.
 #pragma once
 
+#include "node/blobs/payload_driver.hpp"
+
 #include <algorithm>
 #include <memory>
-#include "node/blobs/payload_driver.hpp"
 
 namespace waggle::node {
 

@@ -4,10 +4,10 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/page_cache_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "node/blobs/check_ahead_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <utility>
-#include "node/blobs/check_ahead_driver.hpp"
 
 namespace waggle::node {
 

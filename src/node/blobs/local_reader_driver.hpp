@@ -4,6 +4,7 @@
 #include "cache/io/store_driver.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
+#include "node/blobs/check_ahead_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
@@ -13,7 +14,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include "node/blobs/check_ahead_driver.hpp"
 
 namespace waggle::node {
 

@@ -276,7 +276,10 @@ void Inventory::disk_measured(std::uint64_t free_bytes) {
   // The bound keeps the sum from overflowing.
   const std::uint64_t least = std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes();
   // Some of the uncommitted bytes may not be on the disk yet, which must not pass for a gain.
-  const std::uint64_t space = std::clamp(disk_space_bytes_, least, least + uncommitted_bytes_);
+  const std::uint64_t unwritten =
+      std::min(least, std::exchange(unwritten_bytes_max_, unwritten_bytes_));
+  const std::uint64_t space =
+      std::clamp(disk_space_bytes_, least - unwritten, least + uncommitted_bytes_);
   const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
   // Files that were just evicted may still be on the disk, so a loss must be measured twice.
   const bool has_evicted = std::exchange(measured_evictions_, evictions_) != evictions_;
@@ -370,14 +373,10 @@ std::uint64_t Inventory::disk_room_bytes() const {
   return free - std::min(free, min_free_bytes_);
 }
 
-std::uint64_t Inventory::spare_disk_bytes() const {
-  const std::uint64_t free = disk_free_bytes() - std::min(disk_free_bytes(), min_free_bytes_);
-  return free - std::min(free, catalog_.reserved());
-}
-
 std::uint64_t Inventory::spare_bytes() const {
   const std::uint64_t taken = catalog_.disk_bytes() + catalog_.reserved() + uncommitted_bytes_;
-  return std::min(spare_disk_bytes(),
+  const std::uint64_t free = disk_free_bytes() - std::min(disk_free_bytes(), min_free_bytes_);
+  return std::min(free - std::min(free, catalog_.reserved()),
                   catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), taken));
 }
 

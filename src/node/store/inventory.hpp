@@ -158,6 +158,11 @@ class Inventory {
   /// measurement.
   void disk_taken(std::uint64_t bytes) { disk_space_bytes_ -= std::min(disk_space_bytes_, bytes); }
   void disk_returned(std::uint64_t bytes) { disk_space_bytes_ += bytes; }
+  /// So many of the taken bytes may not be written yet, so a measurement does not return them.
+  void set_unwritten(std::uint64_t bytes) {
+    unwritten_bytes_ = bytes;
+    unwritten_bytes_max_ = std::max(unwritten_bytes_max_, bytes);
+  }
   /// Evicts down to the quota and the minimum free space.
   void upkeep(TimePoint now);
   /// Does both.
@@ -198,8 +203,6 @@ class Inventory {
   [[nodiscard]] std::uint64_t room_bytes() const {
     return std::min(quota_room_bytes(), disk_room_bytes());
   }
-  /// What new blobs can take without an eviction: on the disk, and also under the quota.
-  [[nodiscard]] std::uint64_t spare_disk_bytes() const;
   [[nodiscard]] std::uint64_t spare_bytes() const;
   /// False if so many bytes need an eviction, and the node does not know its replicas yet.
   [[nodiscard]] bool can_make_room(std::uint64_t bytes) const {
@@ -273,6 +276,8 @@ class Inventory {
   std::uint64_t disk_space_bytes_ = 0;
   /// At the last measurement: its own result for that space, and the count of evictions.
   std::uint64_t measured_space_bytes_ = 0;
+  std::uint64_t unwritten_bytes_ = 0;
+  std::uint64_t unwritten_bytes_max_ = 0;  ///< since the last measurement
   std::uint64_t measured_evictions_ = 0;
   std::uint64_t uncommitted_bytes_ = 0;
   DiskStatus disk_;

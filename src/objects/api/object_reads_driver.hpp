@@ -6,6 +6,8 @@
 #include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
 #include "content/segments/object_source_driver.hpp"
+#include "content/segments/object_version.hpp"
+#include "content/shared_lookups.hpp"
 #include "objects/api/backed_listings_driver.hpp"
 #include "objects/api/backed_writes_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
@@ -22,8 +24,6 @@
 #include <string>
 #include <string_view>
 #include <variant>
-#include "content/segments/object_version.hpp"
-#include "content/shared_lookups.hpp"
 
 namespace waggle::mirror {
 class ObjectRecords;

@@ -1,8 +1,9 @@
 // A wrong verdict of slow costs more than a missed one, so it takes two tests that agree.
 #include "transfer/waves/link_judge.hpp"
 
-#include <algorithm>
 #include "transfer/swarm/reader_set.hpp"
+
+#include <algorithm>
 
 namespace waggle::transfer {
 namespace {

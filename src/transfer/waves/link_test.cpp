@@ -1,10 +1,10 @@
 // The first slice of a test fills the queues. The result is the median of the others, because a
 // pause of the process makes one slice slow and the next one fast.
 #include "transfer/waves/link_test.hpp"
+#include "base/assert.hpp"
 
 #include <algorithm>
 #include <bit>
-#include "base/assert.hpp"
 
 namespace waggle::transfer {
 namespace {

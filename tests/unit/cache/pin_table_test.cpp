@@ -47,6 +47,19 @@ TEST_SUITE("cache/pin_table") {
     }
   }
 
+  TEST_CASE("a second line with a version marks its pin as fixed, and ends with it") {
+    const std::string root = named("a").to_string();
+    const std::string text = root + " waggle://a\n" + root + " waggle://a@" + root + "\n";
+    PinTable pins;
+    pins.load(named("blob"), text);
+    CHECK(pins.images().size() == 1);
+    CHECK(pins.is_fixed({named("a"), "waggle://a"}, named("blob")));
+    CHECK(pins.text_of(named("blob")) == text);
+    pins.add({named("b"), "waggle://b"}, named("blob"));
+    CHECK(pins.remove(with_root("a")));
+    CHECK(pins.text_of(named("blob")) == named("b").to_string() + " waggle://b\n");
+  }
+
   TEST_CASE("bare pins are grouped into images by their manifests") {
     std::map<Digest, std::vector<Digest>> references{
         {named("index"), {named("a"), named("another platform")}},

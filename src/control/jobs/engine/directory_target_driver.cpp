@@ -1,10 +1,12 @@
 // A TreeWriter for coroutines on the node's thread.
-#include <atomic>
-#include <boost/asio/thread_pool.hpp>
 #include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "control/jobs/engine/job_target_driver.hpp"
 #include "mirror/trees/blob_files_driver.hpp"
+
+#include <boost/asio/thread_pool.hpp>
+
+#include <atomic>
 
 namespace waggle::node {
 

@@ -2,11 +2,12 @@
 // evictions.
 #include "control/jobs/engine/fetch_job_driver.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include "base/io/async_driver.hpp"
 #include "control/jobs/engine/snapshot_builder_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "node/core_loop_driver.hpp"
+
+#include <boost/asio/steady_timer.hpp>
 
 namespace waggle::node {
 

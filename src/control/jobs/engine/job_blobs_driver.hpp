@@ -1,13 +1,14 @@
 // A job's reads and waits. All of them end when the job fails.
 #pragma once
 
-#include <set>
 #include "base/io/waits_driver.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "control/jobs/engine/job_core.hpp"
 #include "control/jobs/engine/warm_options.hpp"
 #include "control/jobs/job_driver.hpp"
+
+#include <set>
 
 namespace waggle::node {
 

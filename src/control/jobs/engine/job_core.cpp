@@ -2,11 +2,12 @@
 // gets no more requests at once.
 #include "control/jobs/engine/job_core.hpp"
 
-#include <algorithm>
-#include <numeric>
 #include "base/assert.hpp"
 #include "base/user_text.hpp"
 #include "node/store/inventory.hpp"
+
+#include <algorithm>
+#include <numeric>
 
 namespace waggle::node {
 

@@ -2,13 +2,14 @@
 // and the end. A core. Design: docs/design/snapshots.md.
 #pragma once
 
-#include <map>
-#include <set>
-#include <vector>
 #include "base/digest.hpp"
 #include "control/jobs/engine/file_window.hpp"
 #include "control/jobs/engine/trouble.hpp"
 #include "control/jobs/job_table.hpp"
+
+#include <map>
+#include <set>
+#include <vector>
 
 namespace waggle::node {
 

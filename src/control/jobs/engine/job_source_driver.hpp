@@ -43,8 +43,10 @@ class FileFetch {
   }
   /// True while the target needs the bytes.
   [[nodiscard]] bool is_copied() const { return target_ != nullptr && target_->needs(index_); }
-  /// True if the target has the file, and the cache could not keep it.
-  [[nodiscard]] bool is_needless() const { return !is_copied() && job_.core.window() != nullptr; }
+  /// True if the target has the file, and the cache need not or could not keep it.
+  [[nodiscard]] bool is_needless() const {
+    return !is_copied() && (job_.options.is_get || job_.core.window() != nullptr);
+  }
   void hold(const Digest& blob) const { job_.core.hold_for(index_, blob); }
   /// Progress without bytes for the target.
   void count(std::uint64_t bytes, content::Source source = content::Source::upstream) const;
@@ -69,8 +71,7 @@ struct JobVersion {
   /// The pins that a new pin takes the place of; may be empty. They do not count against a user's
   /// quota.
   cache::PinTable::Filter replaced;
-  /// Is put on the first file, together with the snapshot's own pin.
-  std::optional<cache::ImagePin> second_pin;
+  bool is_pin_fixed = false;  ///< see cache::PinTable::fix()
 };
 
 /// Room, retries, progress and stopping are the job's business. A source passes on the troubles of

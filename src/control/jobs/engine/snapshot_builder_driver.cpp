@@ -63,7 +63,7 @@ JobOutcome SnapshotBuilder::check_order() const {
   for (const JobVersion& made : made_) {
     const Snapshot& snapshot = *made.snapshot;
     versions += snapshot.version;
-    if (options_.pin && !made.second_pin &&
+    if (options_.pin && !made.is_pin_fixed &&
         !deps_.table.may_set(options_.job, snapshot.pin.name + snapshot.selection,
                              snapshot.version))
       return "a later command has pinned another version, which stays";
@@ -115,11 +115,14 @@ JobStep SnapshotBuilder::pin() {
   for (const JobVersion* made : to_pin_) {
     const cache::ImagePin& own = made->snapshot->pin;
     deps_.pins.change([&](cache::PinTable& table) {
+      const auto& files = made->snapshot->files;
+      const bool is_fixed =
+          made->is_pin_fixed || (!files.empty() && table.is_fixed(own, files.front().digest));
       table.remove([&](const cache::ImagePin& pin) {
         return pin == own || (made->replaced && made->replaced(pin));
       });
       for (const Digest& blob : made->snapshot->blobs()) table.add(own, blob);
-      if (made->second_pin) table.add(*made->second_pin, made->snapshot->files.front().digest);
+      if (is_fixed) table.fix(own, files.front().digest, made->snapshot->version);
     });
     deps_.snapshots.note_pinned(*made->snapshot);
   }

@@ -1,11 +1,13 @@
 // Why a step of a job has failed, and whether it is worth repeating.
 #pragma once
 
+#include "base/time.hpp"
+
 #include <boost/system/error_code.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>
-#include "base/time.hpp"
 
 namespace waggle::node {
 

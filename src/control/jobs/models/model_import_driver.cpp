@@ -3,6 +3,7 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "base/limits.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -54,19 +55,17 @@ boost::asio::awaitable<std::vector<std::string>> ModelImport::find(mirror::Model
 }
 
 JobStep ModelImport::read(std::string path, std::uint64_t size, JobBlobs::Sink sink) {
-  const auto block = std::make_shared<Bytes>();
-  const std::function<bool()> fill = [block, path, file = std::make_shared<Descriptor>()] {
-    if (!file->is_open())
-      *file = Descriptor(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-    const ssize_t count = ::read(file->get(), block->data(), block->size());
-    block->resize(static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
-    return count > 0;
-  };
-  for (; size > 0; size -= block->size()) {
-    block->resize(std::min<std::uint64_t>(size, limits::MiB));
+  Bytes block;
+  Descriptor file;
+  for (std::uint64_t at = 0; at < size; at += block.size()) {
+    const std::function<bool()> fill = [&] {
+      if (at == 0) file.reset(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+      block.resize(std::min<std::uint64_t>(size - at, limits::MiB));
+      return mirror::read_piece(file.get(), at, block);
+    };
     const bool is_read = co_await run_blocking(thread_.get_executor(), fill);
     if (!is_read) co_return "it cannot be read";
-    if (auto trouble = co_await sink(content::BodyPart::of(*block))) co_return trouble;
+    if (auto trouble = co_await sink(content::BodyPart::of(block))) co_return trouble;
   }
   co_return std::nullopt;
 }

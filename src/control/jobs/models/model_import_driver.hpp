@@ -1,6 +1,7 @@
 // `waggle warm --from`: takes a model's files from a plain directory or a Hugging Face cache.
 #pragma once
 
+#include "control/jobs/engine/job_blobs_driver.hpp"
 #include "mirror/huggingface/model_listing.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -8,7 +9,6 @@
 #include <functional>
 #include <string>
 #include <vector>
-#include "control/jobs/engine/job_blobs_driver.hpp"
 
 namespace waggle::node {
 

@@ -4,6 +4,7 @@
 
 #include "cache/io/store_driver.hpp"
 #include "content/blob_writer.hpp"
+#include "control/jobs/engine/job_source_driver.hpp"
 #include "control/jobs/job_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "mirror/huggingface/model_listing.hpp"
@@ -13,7 +14,6 @@
 #include <set>
 #include <string>
 #include <vector>
-#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 

@@ -1,5 +1,8 @@
 // The files of a Hugging Face repository. LFS files are blobs, and git files are small enough for
 // memory.
+#include "base/io/async_driver.hpp"
+#include "base/io/descriptor_driver.hpp"
+#include "cache/store_paths.hpp"
 #include "content/origin_driver.hpp"
 #include "control/jobs/engine/whole_blob_driver.hpp"
 #include "control/jobs/models/model_import_driver.hpp"
@@ -9,6 +12,8 @@
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/trees/file_hasher_driver.hpp"
 #include "node/core_loop_driver.hpp"
+
+#include <fcntl.h>
 
 namespace waggle::node {
 
@@ -46,33 +51,21 @@ class ModelSource final : public JobSource {
     for (const mirror::TreeFile& file : listed_.files) job_.core.add(file.size, file.digest());
     digests_.resize(listed_.files.size(), sha256_of({}));
     co_await snapshots_.add_refs(&listed_);
+    if (job_.options.needs_cache()) co_await find_unchanged();
     co_return std::nullopt;
   }
 
-  /// A git file counts as cached if the cluster names its blob, or an earlier snapshot has its path
-  /// and size.
   std::uint64_t other_missing_bytes() override {
     const Inventory& inventory = job_.deps.core.inventory();
-    std::set<std::pair<std::string_view, std::uint64_t>> earlier;
-    for (const auto& [id, snapshot] : job_.deps.snapshots.all()) {
-      if (listed_.files.empty() ||
-          snapshot->pin.name.find(request_.model.repository) == std::string::npos)
-        continue;
-      for (const SnapshotEntry& file : snapshot->files) {
-        if (inventory.holds().is_protected(file.digest)) earlier.emplace(file.path, file.size);
-      }
-    }
-    const mirror::HubRoute route = request_.model.info_route();
     std::set<std::string_view> hashes;
     std::uint64_t bytes = 0;
     for (const mirror::TreeFile& file : listed_.files) {
-      if (file.digest() || earlier.contains({file.path, file.size}) ||
+      if (file.digest() || unchanged_.contains(file.path) ||
           (!file.hash.empty() && !hashes.insert(file.hash).second))
         continue;
-      const auto kept = deps_.hub.kept(deps_.hub.git_name(route, file.hash, file.size));
-      const bool is_here = kept && kept->digest && job_.deps.is_here(*kept->digest);
-      if (is_here) job_.core.hold(*kept->digest);
-      bytes += is_here ? 0 : inventory.space_of(file.size);
+      const auto cached = cached_git_file(file);
+      if (cached) job_.core.hold(*cached);
+      bytes += cached ? 0 : inventory.space_of(file.size);
     }
     const bool may_overdraw = job_.options.mount && inventory.quota_room_bytes() == 0 &&
                               bytes <= Inventory::overdraft_bytes_max;
@@ -120,6 +113,39 @@ class ModelSource final : public JobSource {
   [[nodiscard]] JobStep keep_small(const Digest& digest, mirror::SharedText bytes) const {
     return job_.blobs.keep_small(deps_.hub.owner_of(request_.model.info_route(), request_.caller),
                                  digest, std::move(bytes));
+  }
+
+  [[nodiscard]] std::optional<Digest> cached_git_file(const mirror::TreeFile& file) const {
+    const auto kept =
+        deps_.hub.kept(deps_.hub.git_name(request_.model.info_route(), file.hash, file.size));
+    return kept && kept->digest && job_.deps.is_here(*kept->digest) ? kept->digest : std::nullopt;
+  }
+
+  /// The cluster may have forgotten the blob of a git file that a pin or a mount holds.
+  asio::awaitable<void> find_unchanged() {
+    std::map<std::pair<std::string, std::uint64_t>, std::set<Digest>> earlier;
+    for (const auto& [id, snapshot] : job_.deps.snapshots.all()) {
+      if (snapshot->pin.name.find(request_.model.repository) == std::string::npos) continue;
+      for (const SnapshotEntry& file : snapshot->files) {
+        if (job_.deps.core.inventory().holds().is_protected(file.digest))
+          earlier[{file.path, file.size}].insert(file.digest);
+      }
+    }
+    for (const mirror::TreeFile& file : listed_.files) {
+      const auto found = earlier.find({file.path, file.size});
+      if (found == earlier.end() || file.digest() || cached_git_file(file)) continue;
+      const std::function<bool()> compare = [&, paths = cache::StorePaths(job_.deps.data_dir)] {
+        // Larger ones are not in git, and would take long.
+        return file.hash.empty() || file.size > mirror::marked_file_bytes_min ||
+               std::ranges::any_of(found->second, [&](const Digest& blob) {
+                 return mirror::has_hash(
+                     Descriptor(::open(paths.blob(blob).c_str(), O_RDONLY | O_CLOEXEC)).get(), file,
+                     {});
+               });
+      };
+      const bool is_same = co_await run_blocking(job_.deps.workers, compare);
+      if (is_same) unchanged_.insert(file.path);
+    }
   }
 
   /// Null unless this node has all of the snapshot.
@@ -303,7 +329,8 @@ class ModelSource final : public JobSource {
   std::unique_ptr<ModelImport> import_;  ///< with --from
   bool has_import_candidate_ = false;
   ListedModel listed_;
-  std::vector<Digest> digests_;  ///< of the listed files
+  std::set<std::string> unchanged_;  ///< paths, from find_unchanged()
+  std::vector<Digest> digests_;      ///< of the listed files
 };
 
 }  // namespace

@@ -1,11 +1,12 @@
 // Shared midstates are only hints: wrong ones cost time, and are replaced.
 #include "control/jobs/objects/joined_object_driver.hpp"
 
-#include <unistd.h>
-#include <algorithm>
 #include "base/crypto/sha256_steps.hpp"
 #include "base/io/async_driver.hpp"
+#include "mirror/trees/file_hasher_driver.hpp"
 #include "node/core_loop_driver.hpp"
+
+#include <algorithm>
 
 namespace waggle::node {
 
@@ -56,9 +57,8 @@ JobStep JoinedObject::take(content::BodyPart part) {
     } else {
       const std::function<bool()> read = [&] {
         buffer_->resize(buffer_->size() + count);
-        const MutableByteView room = MutableByteView(*buffer_).last(count);
-        return ::pread(part.descriptor, room.data(), count,
-                       static_cast<off_t>(part.file_offset + done)) == std::ssize(room);
+        return mirror::read_piece(part.descriptor, part.file_offset + done,
+                                  MutableByteView(*buffer_).last(count));
       };
       const bool is_read = co_await run_blocking(job_.deps.workers, read);
       if (!is_read) co_return Trouble("cannot read its cached copy", Trouble::Retry::later);

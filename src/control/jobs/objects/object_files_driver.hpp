@@ -3,13 +3,13 @@
 #pragma once
 
 #include "content/segments/object_source_driver.hpp"
+#include "control/jobs/engine/job_source_driver.hpp"
 #include "node/store/cached_segments_driver.hpp"
 
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
-#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 

@@ -73,9 +73,21 @@ class ObjectsSource final : public JobSource {
         bytes > inventory.room_bytes() / 2 || job_.options.user || job_.deps.core.is_paused();
     if (!is_tight || bytes > inventory.room_bytes() + inventory.catalog().disk_bytes())
       return bytes;
-    for (const mirror::SelectedObject* object : unpacked)
-      bytes -= std::min(bytes, hold_cached(*object));
-    return bytes;
+    // While segments are joined into a file, they take their room twice.
+    std::uint64_t joined_bytes_max = 0;
+    for (const mirror::SelectedObject* object : unpacked) {
+      const Pieces pieces = listing_.known_pieces(*object);
+      const bool is_joined =
+          job_.options.mount && std::ranges::any_of(pieces, [object](const auto& piece) {
+            return piece.size < object->size;
+          });
+      const std::uint64_t cached = is_joined
+                                       ? std::min(protected_bytes(pieces), space_of(object->size))
+                                       : hold_cached(pieces);
+      if (is_joined) joined_bytes_max = std::max(joined_bytes_max, cached);
+      bytes -= std::min(bytes, cached);
+    }
+    return bytes + joined_bytes_max;
   }
 
   [[nodiscard]] std::size_t files_at_once() const override {
@@ -146,12 +158,23 @@ class ObjectsSource final : public JobSource {
            inventory.space_of(size % mirror::segment_bytes);
   }
 
-  /// @return the space of the cached pieces that the job can use as they are
-  std::uint64_t hold_cached(const mirror::SelectedObject& object) {
+  /// The space of the segments that cannot be evicted. Their file takes their place.
+  [[nodiscard]] std::uint64_t protected_bytes(const Pieces& pieces) const {
+    const Inventory& inventory = job_.deps.core.inventory();
     std::uint64_t bytes = 0;
-    for (const content::Piece& piece : listing_.known_pieces(object)) {
-      if (!job_.deps.is_here(piece.digest) || (job_.options.mount && piece.size < object.size))
-        continue;
+    for (const content::Piece& piece : pieces) {
+      if (pinned_ && inventory.holds().is_protected(piece.digest) &&
+          job_.deps.is_here(piece.digest))
+        bytes += inventory.space_of(piece.size);
+    }
+    return bytes;
+  }
+
+  /// @return the space of those that are cached
+  std::uint64_t hold_cached(const Pieces& pieces) {
+    std::uint64_t bytes = 0;
+    for (const content::Piece& piece : pieces) {
+      if (!job_.deps.is_here(piece.digest)) continue;
       job_.core.hold(piece.digest);
       bytes += job_.deps.core.inventory().space_of(piece.size);
     }

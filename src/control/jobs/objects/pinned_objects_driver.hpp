@@ -3,11 +3,11 @@
 #pragma once
 
 #include "content/blob_writer.hpp"
+#include "control/jobs/engine/job_source_driver.hpp"
 
 #include <map>
 #include <string>
 #include <vector>
-#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 

@@ -3,12 +3,12 @@
 #pragma once
 
 #include "content/segments/object_records_driver.hpp"
+#include "control/jobs/engine/job_source_driver.hpp"
 #include "mirror/object_reference.hpp"
 
 #include <map>
 #include <memory>
 #include <vector>
-#include "control/jobs/engine/job_source_driver.hpp"
 
 namespace waggle::node {
 

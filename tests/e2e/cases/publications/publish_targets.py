@@ -64,3 +64,17 @@ def _(context):
     os.chmod(f"{alice.home}/copy/team", 0o555)
     alice.run(node, "get", "waggle://y", "-o", "copy", status=1)
     expect(pathlib.Path(alice.home, "copy", "a").read_bytes() == b"x", "the versions are mixed")
+
+
+@case("a second get fetches only the files that the directory lacks")
+def _(context):
+    _, (holder, first, second), _, _ = start_with_users(context, 3)
+    tree = publish(context, holder, "a", {"small": b"s", "d/e": b"e", **{name: os.urandom(2 * MIB) for name in "abc"}})
+    target = context.scratch.dir("target")
+    run(first, "get", "waggle://a", "-o", target, "--exclude", "d/")
+    expect_equal(set(os.listdir(target)), {"small", *"abc"}, "the selected entries")
+    pathlib.Path(target, "b").write_bytes(os.urandom(2 * MIB))
+    for _ in range(2):
+        run(second, "get", "waggle://a", "-o", target)
+        expect_equal(describe_tree(target), tree, "the files")
+    expect_equal(second.metrics().total("waggle_bytes_total", source="peer") // MIB, 2, "MiB that were fetched")

@@ -6,11 +6,14 @@ import socket
 
 from harness.buckets.machine_faults import SmallDisk
 from harness.cases import case, expect, expect_equal
+from harness.cluster import merged
 from harness.image import MIB
+from harness.mock_hub import MockHub
 from harness.needs import needs_mounts
 from harness.objects import BACKED, Store, start_nodes
-from harness.operations.commands import finish, run, start
+from harness.operations.commands import cached, finish, run, start
 from harness.operations.job_sources import JobSource
+from harness.operations.trees import write_tree
 from harness.process import wait_for
 
 
@@ -85,3 +88,48 @@ def _(context):
     expect("cache.min_free" in refusal.stderr, refusal.stderr)
     run(source.node, *source.job("warm", source.add(MIB)).words())  # queued behind a deletion
     expect_equal(set(os.listdir(reader)), set(first.files), "the reader's files")
+
+
+@case("pinned objects are mounted without room for a second copy of all")
+def _(context):
+    needs_mounts()
+    source, node = start_source(context, "objects", {"cache": {"max_bytes": "64MiB"}}, holder_count=0)
+    mount = source.job("mount", source.add(45 * MIB, 5))
+    run(node, "warm", "--pin", mount.name)
+    run(node, *mount.words())
+    expect(mount.written() == mount.files, "the files differ")
+
+
+@case("files that are pinned under another name, or repeated, take their room once")
+def _(context):
+    _, node = start_source(context, "a publication", {}, holder_count=0)
+    tree = write_tree(context.scratch.dir("tree"), {str(number): os.urandom(4 * MIB) for number in range(5)})
+    for name in ("waggle://first", "waggle://second"):
+        run(node, "publish", tree, name)
+    twins = write_tree(context.scratch.dir("twins"), dict.fromkeys("abcdefgh", os.urandom(3 * MIB)))
+    run(node, "publish", twins, "waggle://twins")
+
+
+@case("a commit whose git files have changed at the same size is refused before it evicts")
+def _(context):
+    hub = MockHub(context.scratch)
+    node = context.idle_cluster(hub, 1, merged(hub.config(), {"cache": {"max_bytes": "16MiB"}})).start().nodes[0]
+    repository = hub.add("org/model", {f"{number}.txt": os.urandom(MIB) for number in range(10)})
+    hub.add("org/other", {"a.txt": os.urandom(2 * MIB)})
+    run(node, "warm", "--pin", "hf:org/model")
+    run(node, "warm", "hf:org/other")
+    before = cached(node)
+    repository.commit({f"{number}.txt": os.urandom(MIB) for number in range(10)})
+    run(node, "warm", "--pin", "hf:org/model", status=1)
+    expect_equal(before - cached(node), set(), "evicted blobs")
+
+
+@case("commands that switch one directory back and forth at once lose no volume")
+def _(context):
+    needs_mounts()
+    source, node = start_source(context, "a publication", {})
+    names, directory = [source.add(MIB)[0] for _ in range(2)], context.scratch.dir("parent") + "/mount"
+    for _ in range(8):
+        for command in [start(context, node, "mount", name, directory, "--replace") for name in names * 2]:
+            output = command.communicate(timeout=120)
+            expect(command.returncode == 0 or "a later command" in str(output), output)

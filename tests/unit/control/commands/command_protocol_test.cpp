@@ -214,22 +214,19 @@ TEST_SUITE("control/commands/protocol") {
     }
   }
 
-  TEST_CASE("a node that has nearly finished is asked sooner, but only while it answers") {
-    const CommandLink link;
-    const std::vector<NodeId> nodes(1);
-    CommandSender sender({}, link.origin, 5, {}, nodes);
-    const auto next_interval = [&](std::optional<std::uint64_t> have_bytes) {
-      const TimePoint now = sender.poll_timeout().value();
-      sender.handle_timeout(now);
-      REQUIRE(sender.poll_send().has_value());
-      CommandMessage report{CommandLink::Kind::report, 5};
-      report.progress = {CommandState::fetching, "", 1000, have_bytes.value_or(0), 100};
-      if (have_bytes) sender.handle(nodes.front(), report);
-      return (sender.poll_timeout().value() - now) / std::chrono::milliseconds(1);
-    };
-    CHECK(next_interval(800) == 250);
-    CHECK(next_interval(950) == 25);
-    CHECK(next_interval(std::nullopt) == 250);
+  TEST_CASE("the receiver reports the end once, without a query") {
+    CommandLink link;
+    link.begin(link.warm.to_parameters());
+    link.run_for(1s);
+    CHECK(link.receiver->take_final_reports().empty());
+    link.job.state = CommandState::done;
+    const auto reports = link.receiver->take_final_reports();
+    REQUIRE(reports.size() == 1);
+    CHECK(reports[0].first == link.origin.node_id());
+    CHECK(reports[0].second.id == link.id);
+    link.sender->handle(link.target, reports[0].second);
+    CHECK(link.sender->progress_of(link.target) == link.job);
+    CHECK(link.receiver->take_final_reports().empty());
   }
 
   TEST_CASE("messages have the documented form, and truncated ones are refused") {

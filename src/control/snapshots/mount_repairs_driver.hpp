@@ -1,0 +1,52 @@
+// Marks the mounted files that may have wrong bytes, and replaces them.
+// Design: docs/design/snapshots.md.
+#pragma once
+
+#include "control/snapshots/volume_folders_driver.hpp"
+
+namespace waggle::node {
+
+class ContentPath;
+class CoreLoop;
+
+/// All calls on the node's thread.
+class MountRepairs {
+ public:
+  /// All must outlive the object.
+  MountRepairs(CoreLoop& core, ContentPath& content, VolumeTable& table, VolumeFolders& folders);
+  ~MountRepairs();
+  MountRepairs(const MountRepairs&) = delete;
+  MountRepairs& operator=(const MountRepairs&) = delete;
+
+  /// Reads the marks that an earlier run has left for the volume. Blocks.
+  void restore_marks(const std::string& id);
+  /// Marks the files whose blobs have gone while waggled was down. @pre the slices are restored too
+  void mark_missing();
+
+  /// Hashes the copied files of a publication's mounts, and has the damaged ones repaired.
+  /// @return the blobs of those
+  boost::asio::awaitable<std::set<Digest>> check_copies(Digest manifest);
+  /// Names who is asked to fetch damaged files again that no node holds.
+  using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
+  void on_refetch(Refetch refetch) { refetch_ = std::move(refetch); }
+
+  boost::asio::awaitable<void> repair_all();
+
+ private:
+  using Pool = VolumeFolders::Pool;
+
+  /// @return whether the mark is new
+  bool mark_lost(const std::string& id, const Digest& digest);
+  void note_lost(const Digest& digest);
+
+  boost::asio::awaitable<void> repair(std::string id);
+  void refetch(const std::string& id);
+
+  CoreLoop& core_;
+  ContentPath& content_;
+  VolumeTable& table_;
+  VolumeFolders& folders_;
+  Refetch refetch_;
+};
+
+}  // namespace waggle::node
