@@ -268,6 +268,7 @@ void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
 }
 
 void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
+  unwritten_bytes_max_ = unwritten_bytes_;  // the trees that a start has restored are written
   disk_measured(bytes);
   upkeep(now);
 }
