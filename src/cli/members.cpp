@@ -1,4 +1,5 @@
 // waggle members: who is in the cluster.
+#include "cli/commands/members_wait_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
 
@@ -8,7 +9,8 @@
 
 namespace waggle::cli {
 
-int run_members(const Options& options) {
+int run_members(const Options& options, const MembersWait& wait) {
+  if (wait.count > 0 && !wait_for_members(options, wait)) return exit_failed;
   auto answer = fetch(options, "/api/v1/members");
   // Only a node itself knows of its pause, and an older waggled cannot ask.
   const auto cluster =

@@ -17,7 +17,9 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'command_line/completion.cpp',
   'commands/cluster_verbs.cpp',
   'commands/job_verbs.cpp',
+  'commands/members_wait_driver.cpp',
   'publish/get_publication_driver.cpp',
+  'publish/copies_driver.cpp',
   'publish/link_rules.cpp',
   'publish/local_tree_driver.cpp',
   'publish/tree_receiver_driver.cpp',
@@ -69,5 +71,5 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'terminal/progress_line.cpp',
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
-  override_options: control_options, implicit_include_directories: false, dependencies: [handlers_dep, cli11_dep, json_dep])
-cli_dep = declare_dependency(link_with: [cli_lib, version_lib], dependencies: [handlers_dep, json_dep])
+  override_options: control_options, implicit_include_directories: false, dependencies: [handlers_dep, cli11_dep, json_dep, xxhash_dep])
+cli_dep = declare_dependency(link_with: [cli_lib, version_lib], dependencies: [handlers_dep, json_dep, xxhash_dep])

@@ -104,6 +104,10 @@ void print_status(const nlohmann::ordered_json& status) {
       {"swarms", fmt::format("{} open, {} sessions", number(status.at("swarms")),
                              number(status.at("sessions")))},
   };
+  if (status.contains("quota"))
+    rows.push_back(
+        {"your quota", fmt::format("{} of {}", format_bytes(number(status.at("quota").at("bytes"))),
+                                   format_bytes(number(status.at("quota").at("max_bytes"))))});
   if (const std::string disk = cache.value("disk_state", "healthy"); disk != "healthy")
     rows.push_back({"disk", disk + "; nothing new is cached, see `waggle doctor`"});
   if (const std::string pause = pause_text(status); !pause.empty())
@@ -143,7 +147,12 @@ void print_status(const nlohmann::ordered_json& status) {
 }  // namespace
 
 int run_status(const Options& options) {
-  return show_reply(options, fetch(options, "/api/v1/status"), print_status);
+  auto status = fetch(options, "/api/v1/status");
+  if (status && status->value("is_user", false)) {
+    const auto mounts = api_object(call_api(options.api, "GET", "/api/v1/mounts"));
+    if (mounts && mounts->contains("quota")) (*status)["quota"] = mounts->at("quota");
+  }
+  return show_reply(options, status, print_status);
 }
 
 int run_reload(const Options& options, bool force) {

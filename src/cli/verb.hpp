@@ -114,7 +114,13 @@ void print_api_failure(const Options& options, const Result<ApiReply>& reply);
 void note_resolved(const Options& options, const std::string& typed, const std::string& resolved);
 
 [[nodiscard]] int run_status(const Options& options);
-[[nodiscard]] int run_members(const Options& options);
+/// The name of the user whose id is in that field; "-" without the field.
+[[nodiscard]] std::string user_in(const nlohmann::ordered_json& object, const char* field);
+struct MembersWait {
+  unsigned count = 0;
+  double seconds = -1;  ///< negative: no limit
+};
+[[nodiscard]] int run_members(const Options& options, const MembersWait& wait);
 [[nodiscard]] int run_ls(const Options& options);
 [[nodiscard]] int run_who_has(const Options& options, const std::string& digest);
 [[nodiscard]] int run_reload(const Options& options, bool force);

@@ -130,6 +130,10 @@ class BlobAnswer {
   void note_failure(content::Failure::Kind kind, std::string cause);
   void note_first_byte() { served_.first_byte = std::chrono::steady_clock::now() - start_; }
   [[nodiscard]] SteadyTime first_byte_deadline() const { return patience_.first_byte; }
+  void extend_first_byte(Duration time) {
+    patience_.first_byte += time;
+    if (patience_.if_origin_failed != content::no_deadline) patience_.if_origin_failed += time;
+  }
   /// For a client without a fallback. From now on each wait lasts `silence_max`, and `first_byte`
   /// applies only if the origin has failed.
   void wait_longer(Duration silence_max);

@@ -4,6 +4,7 @@
 
 #include "base/time.hpp"
 #include "content/name_service.hpp"
+#include "content/version_choice.hpp"
 
 #include <functional>
 #include <optional>
@@ -42,6 +43,7 @@ class SharedLookups {
   enum class Reach : std::uint8_t {
     node,     ///< on disk only: another node has announced it
     cluster,  ///< also in the cluster's index
+    index,    ///< only there, because it matters for a short time
   };
   /// Names with this prefix are many, so they are kept apart and displace no others from the disk.
   static constexpr std::string_view segment_prefix = "segment:";
@@ -56,9 +58,18 @@ class SharedLookups {
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
   /// The value that a node kept last, however long ago. Does no I/O.
   [[nodiscard]] virtual std::optional<NamedBlob> last(std::string_view name) const = 0;
-  /// The values that nodes have pinned under the name, whatever last() is; the newest first. Does
-  /// no I/O.
-  [[nodiscard]] virtual std::vector<NamedBlob> pinned(std::string_view name) const = 0;
+  /// The versions that nodes hold under the name, whatever last() is; the newest first. Does no
+  /// I/O.
+  [[nodiscard]] virtual std::vector<HeldVersion> versions(std::string_view name) const = 0;
+
+  /// Notes that an origin has refused a caller, or has admitted it again.
+  /// @param is_lasting  the refusal closes content, so it is never evicted
+  virtual void set_refused(std::string_view name, bool refuses, bool /*is_lasting*/) {
+    keep(name, {Digest(), refuses ? 1U : 0U, ""}, Reach::cluster);
+  }
+  [[nodiscard]] virtual bool is_refused(std::string_view name) const {
+    return last(name).value_or(NamedBlob()).size > 0;
+  }
 };
 
 }  // namespace waggle::content

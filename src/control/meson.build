@@ -85,11 +85,15 @@ control_sources = files(
 publication_sources = files(
   'publications/bundler.cpp',
   'publications/delta.cpp',
+  'publications/delta_aligner.cpp',
   'publications/delta_files_driver.cpp',
   'publications/local_versions.cpp',
   'publications/publication.cpp',
   'publications/publication_blobs_driver.cpp',
+  'publications/publication_history.cpp',
+  'publications/publication_names_driver.cpp',
   'publications/publication_source_driver.cpp',
   'publications/publish_route_driver.cpp',
   'publications/upload_source_driver.cpp',
+  'publications/version_finder_driver.cpp',
 )

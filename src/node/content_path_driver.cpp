@@ -13,6 +13,7 @@
 #include "node/mirror_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
+#include "node/names/name_table_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
 #include "node/segments/cluster_records_driver.hpp"
 #include "node/settings/settings_driver.hpp"
@@ -92,7 +93,8 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
   });
   const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
                                          config.mirror.share_unproven};
-  lookups_ = std::make_unique<ClusterLookups>(executor_, core_, writer_, lookups);
+  name_table_ = std::make_unique<NameTable>(executor_, core_, *payload_, config);
+  lookups_ = std::make_unique<ClusterLookups>(executor_, core_, *name_table_, writer_, lookups);
   storage_names_ = std::make_unique<mirror::StorageNames>(
       *lookups_, config.mirror.signature_parameters, config.mirror.access == "challenge");
   fetches_->name_storage_in(*storage_names_);

@@ -56,6 +56,7 @@ class FetchDriver;
 class HubServer;
 class LocalBlobs;
 class MirrorServer;
+class NameTable;
 class ObjectServer;
 class PayloadDriver;
 class ProvenanceStore;
@@ -94,6 +95,7 @@ class ContentPath {
   [[nodiscard]] content::NameService& name_service() { return *names_; }
   [[nodiscard]] CachedSegments& segments() { return *segments_; }
   [[nodiscard]] ClusterLookups& lookups() { return *lookups_; }
+  [[nodiscard]] NameTable& name_table() { return *name_table_; }
   [[nodiscard]] content::RecordCache& records();
   [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }
   [[nodiscard]] mirror::Registries& registries();
@@ -137,6 +139,7 @@ class ContentPath {
   std::unique_ptr<CacheWriters> writers_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
+  std::unique_ptr<NameTable> name_table_;
   std::unique_ptr<ClusterLookups> lookups_;
   std::unique_ptr<mirror::StorageNames> storage_names_;
   std::unique_ptr<ProvenanceStore> provenance_;

@@ -19,7 +19,17 @@ namespace waggle::node {
 namespace {
 
 /// The first byte of every control frame names who reads the rest.
-enum class Channel : std::uint8_t { exchange = 1, gossip = 2, objects = 3, directory = 4 };
+enum class Channel : std::uint8_t {
+  exchange = 1,
+  gossip = 2,
+  objects = 3,
+  directory = 4,
+  names = 5
+};
+using AppChannel = std::pair<Channel, AppKind>;
+constexpr std::array<AppChannel, 3> app_channels{{{Channel::objects, AppKind::objects},
+                                                  {Channel::directory, AppKind::directory},
+                                                  {Channel::names, AppKind::names}}};
 
 /// Kinds of sealed app payloads.
 constexpr std::uint8_t app_kind_claims = 1;
@@ -169,11 +179,10 @@ void Distributor::handle_control(TimePoint now, SessionId session, ByteView fram
     exchange_.handle_control(now, session, frame.subspan(1), is_checked);
   } else if (channel == static_cast<std::uint8_t>(Channel::gossip)) {
     gossip_.handle_bulk(now, found->second, frame.subspan(1));
-  } else if (channel == static_cast<std::uint8_t>(Channel::objects) ||
-             channel == static_cast<std::uint8_t>(Channel::directory)) {
-    const AppKind kind = channel == static_cast<std::uint8_t>(Channel::objects)
-                             ? AppKind::objects
-                             : AppKind::directory;
+  } else if (const auto* app =
+                 std::ranges::find(app_channels, static_cast<Channel>(channel), &AppChannel::first);
+             app != app_channels.end()) {
+    const AppKind kind = app->second;
     if (app_messages_.size() < app_messages_max) {
       app_messages_.push_back(
           {found->second, static_cast<std::uint8_t>(kind), Bytes(frame.begin() + 1, frame.end())});
@@ -269,7 +278,7 @@ bool Distributor::send_app(TimePoint now, const NodeId& to, AppKind kind, ByteVi
 void Distributor::send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload) {
   now_ = now;
   send_bulk(to,
-            on_channel(kind == AppKind::objects ? Channel::objects : Channel::directory, payload));
+            on_channel(std::ranges::find(app_channels, kind, &AppChannel::second)->first, payload));
   settle(now);
 }
 
@@ -457,15 +466,24 @@ std::vector<NodeId> Distributor::holders_of(const Digest& digest) {
   return found.empty() ? hinted_holders(digest) : found;
 }
 
-bool Distributor::is_available(const Digest& digest) {
+content::Holding Distributor::holding_of(const Digest& digest) {
   const bool is_here = inventory_.size_here(digest) || inventory_.is_committing(digest);
-  if (is_here && inventory_.disk().is_readable()) return true;
+  if (is_here && inventory_.disk().is_readable()) return content::Holding::whole;
   std::array<NodeId, 8> sample;
   const std::size_t count = std::min(holders(digest, sample), sample.size());
-  return std::ranges::any_of(std::span(sample).first(count), [this](const NodeId& node) {
-    const gossip::Member* member = gossip_.find(node);
-    return member != nullptr && member->state == gossip::MemberState::alive;
-  });
+  const auto best_of = [this](std::span<const NodeId> nodes) {
+    content::Holding holding = content::Holding::lacking;
+    for (const NodeId& node : nodes) {
+      const gossip::Member* member = gossip_.find(node);
+      if (member == nullptr || (is_member_paused_ && is_member_paused_(node))) continue;
+      if (member->state == gossip::MemberState::alive) return content::Holding::whole;
+      if (gossip::is_live(member->state)) holding = content::Holding::doubtful;
+    }
+    return holding;
+  };
+  const content::Holding sampled = best_of(std::span(sample).first(count));
+  return sampled == content::Holding::whole || count < sample.size() ? sampled
+                                                                     : best_of(holders_of(digest));
 }
 
 std::vector<NodeId> Distributor::hinted_holders(const Digest& digest) const {

@@ -8,6 +8,7 @@
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "content/version_choice.hpp"
 #include "gossip/gossip.hpp"
 #include "node/network/claim_bundles.hpp"
 #include "node/store/holder_hints.hpp"
@@ -59,7 +60,8 @@ enum class AppKind : std::uint8_t {
   provenance = 6,
   reports = 7,
   directory = 8,
-  writes = 9
+  writes = 9,
+  names = 11
 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
@@ -77,6 +79,8 @@ inline constexpr std::uint8_t write_sync_version = 5;
 inline constexpr std::uint8_t chunk_shares_version = 5;
 /// From this version on, members take several claim messages in one datagram.
 inline constexpr std::uint8_t claim_bundles_version = 5;
+/// From this protocol version on, members have the table of name records.
+inline constexpr std::uint8_t name_records_version = 6;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -183,8 +187,15 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   [[nodiscard]] bool is_in_cluster(const Digest& digest) {
     return inventory_.size_here(digest) || has_holder(digest);
   }
-  /// As is_in_cluster(), but a holder that is suspected of having failed does not count.
-  [[nodiscard]] bool is_available(const Digest& digest);
+  /// As is_in_cluster(), but a holder that is paused or suspected of having failed does not count.
+  [[nodiscard]] bool is_available(const Digest& digest) {
+    return holding_of(digest) == content::Holding::whole;
+  }
+  [[nodiscard]] content::Holding holding_of(const Digest& digest);
+  /// Names who knows whether another member is paused.
+  void set_pause_test(std::function<bool(const NodeId&)> test) {
+    is_member_paused_ = std::move(test);
+  }
   [[nodiscard]] bool is_live(const NodeId& node) const override;
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   /// Of the copy here, else as announced.
@@ -263,6 +274,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   std::uint64_t message_upload_bytes_ = 0;
   std::uint64_t message_cross_zone_bytes_ = 0;
   PauseSwitch pause_;
+  std::function<bool(const NodeId&)> is_member_paused_;
 };
 
 }  // namespace waggle::node

@@ -17,11 +17,13 @@ namespace {
 bool checks_each_caller(const Config::Mirror& config) { return config.access == "challenge"; }
 
 mirror::RegistryClientConfig registry_client_config(const Config::Mirror& config,
-                                                    ops::Metrics& metrics) {
+                                                    const MirrorServer::Deps& deps) {
+  ops::Metrics& metrics = deps.metrics;
   mirror::RegistryClientConfig client;
   if (config.tags == "peers") client.tags = mirror::TagMode::peers;
   if (config.tags == "off") client.tags = mirror::TagMode::off;
-  client.first_byte = config.first_byte;
+  client.lookups = &deps.lookups;
+  client.store = &deps.store;
   // In challenge mode the node fetches with the credential that the client has proven.
   client.node_credentials_first = !checks_each_caller(config);
   client.on_head = [&metrics](const Result<mirror::UpstreamHead>& head) {
@@ -49,8 +51,7 @@ mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config, std::s
 MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
                            const Config::Mirror& config, const Deps& deps,
                            mirror::HttpHandler livez)
-    : registries_(executor, deps.upstream, deps.names,
-                  registry_client_config(config, deps.metrics)),
+    : registries_(executor, deps.upstream, deps.names, registry_client_config(config, deps)),
       access_(checks_each_caller(config) ? &deps.access : nullptr),
       oci_(deps.store, registries_, deps.lookups,
            {config.default_registry, config.first_byte,

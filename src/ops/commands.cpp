@@ -9,9 +9,10 @@
 namespace waggle::ops {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, bool NodeCommand::*>, 4> command_flags{
+constexpr std::array<std::pair<std::string_view, bool NodeCommand::*>, 5> command_flags{
     {{"pin", &NodeCommand::pin},
      {"as_caller", &NodeCommand::as_caller},
+     {"copy", &NodeCommand::is_copy},
      {"replace", &NodeCommand::replace},
      {"offline", &NodeCommand::offline}}};
 
@@ -55,6 +56,11 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     command.nodes += (command.nodes.empty() ? "" : ",") + value;
   } else if (name == "for") {
     command.duration = value;
+  } else if (name == "user") {
+    unsigned long long uid = 0;
+    if (!mirror::parse_decimal(value, uid) || uid >= LocalCaller::unknown)
+      return "the parameter 'user' must be a user id";
+    command.for_user = static_cast<std::uint32_t>(uid);
   } else if (name == "size") {
     unsigned long long size = 0;
     if (!mirror::parse_decimal(value, size)) return "the parameter 'size' must be a number";
@@ -96,6 +102,7 @@ Parameters NodeCommand::to_parameters() const {
   if (!nodes.empty()) parameters.emplace_back("nodes", nodes);
   if (!duration.empty()) parameters.emplace_back("for", duration);
   if (size > 0) parameters.emplace_back("size", std::to_string(size));
+  if (for_user) parameters.emplace_back("user", std::to_string(*for_user));
   return parameters;
 }
 

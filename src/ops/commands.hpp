@@ -57,7 +57,9 @@ struct NodeCommand {
   std::string draft{};              ///< the id of a publication that is still being read
   /// Tells apart directories that have the path `mount` in different mount namespaces.
   std::string site{};
-  LocalCaller caller{};  ///< not a parameter
+  bool is_copy = false;                     ///< the pin is one of `publish --copies`
+  std::optional<std::uint32_t> for_user{};  ///< who has given the command on another node
+  LocalCaller caller{};                     ///< not a parameter
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command

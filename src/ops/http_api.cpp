@@ -313,7 +313,11 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   constexpr std::string_view blobs = "/api/v1/blobs/";
   constexpr std::string_view commands = "/api/v1/commands/";
   const Redaction& redact = request.redact;
-  if (request.path == "/api/v1/status") return api_json(to_json(redact(source.status())));
+  if (request.path == "/api/v1/status") {
+    Json status = to_json(redact(source.status()));
+    if (request.caller.is_user) status["is_user"] = true;
+    return api_json(status);
+  }
   if (request.path == "/api/v1/doctor") return api_json(to_json(redact(source.doctor())));
   if (request.path == "/api/v1/members") return list("members", source.members());
   if (request.path == "/api/v1/blobs") return list("blobs", redact(source.blobs()));

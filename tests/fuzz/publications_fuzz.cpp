@@ -44,6 +44,14 @@ void check_record(ByteView bytes) {
   Bytes again;
   record->append_to(again);
   expect(as_text(again) == as_text(bytes.first(at)), "a record survives a round trip");
+  const auto read_at = [bytes](std::uint64_t offset, MutableByteView out) {
+    expect(offset + out.size() <= bytes.size(), "a read stays in its file");
+    std::ranges::copy(bytes.subspan(offset, out.size()), out.begin());
+    return true;
+  };
+  static_cast<void>(
+      node::PatchedFile({bytes.size(), read_at}, {bytes.size(), read_at}, sha256_step_bytes + 1)
+          .block(0));
 }
 
 void run(ByteView bytes) {
@@ -74,9 +82,13 @@ std::vector<Bytes> seeds() {
   Bytes delta;
   const node::DeltaRecord record{node::delta_frame(Bytes(changed.size()), changed), {Midstate()}};
   record.append_to(delta);
+  Bytes shifted;
+  node::DeltaRecord{record.frame, record.steps, {{sha256_step_bytes, -8}, {1, 9}}}.append_to(
+      shifted);
   return {bytes_of(manifest.encode()),
           record.frame,
           delta,
+          shifted,
           bytes_of("0000000000000001 7 public"),
           bytes_of("waggle://a/b@0123456789ab"),
           bytes_of("r[1-2]n[01,10-11]")};

@@ -22,7 +22,7 @@ CLI::Option* add_path(CLI::App& verb, const char* name, std::string& path, const
 CLI::Option* add_url(CLI::App& verb, const char* name, std::string& url, const char* help);
 /// Bytes, or a number with a unit such as 1.5MiB.
 CLI::Option* add_size(CLI::App& verb, const char* name, std::uint64_t& bytes, const char* help);
-/// Seconds, or a number with ms, s, m or h.
+/// Seconds, or a number with ms, s, m, h or d.
 CLI::Option* add_duration(CLI::App& verb, const char* name, double& seconds, const char* help);
 
 /// A check for options: an unset shell variable must not change the meaning of a command.

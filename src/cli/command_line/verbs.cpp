@@ -126,14 +126,40 @@ void add_publish(CLI::App& app, const Options& options, int& code) {
   verb->add_option("NAME", publish->command.what, "waggle://NAME")->required();
   add_node_selector(*verb, publish->command.nodes, publish->command.all);
   verb->add_flag("--public", publish->is_public, "let every user and pod read this version");
-  verb->add_option("--keep", publish->keep, "number of versions that stay pinned on this node")
+  verb->add_option("--keep", publish->keep, "number of versions that stay pinned")
       ->check(CLI::Range(1U, 1000U).description(""))
       ->capture_default_str();
   verb->add_option(
           "--links", publish->links,
           "keep or follow all links that leave the tree (default: follow relative links to files)")
       ->transform(CLI::IsMember({"keep", "follow"}, CLI::ignore_case));
-  verb->callback([&options, &code, publish] { code = run_publish(options, *publish); });
+  verb->add_option("--exclude", publish->exclude, "leave out the files that match; may be repeated")
+      ->type_name("GLOB")
+      ->allow_extra_args(false);
+  add_duration(*verb, "--ttl", publish->ttl_seconds, "end this version's pins after that time")
+      ->default_str("");
+  verb->add_option("--copies", publish->copies, "number of nodes that pin this version")
+      ->check(CLI::Range(1U, 64U).description(""))
+      ->capture_default_str();
+  verb->callback([&options, &code, publish, verb] {
+    if (verb->count("--ttl") > 0 && publish->ttl_seconds <= 0)
+      throw CLI::ValidationError("--ttl",
+                                 "must be more than 0; leave it out for pins that never end");
+    code = run_publish(options, *publish);
+  });
+}
+
+void add_members(CLI::App& app, const Options& options, int& code) {
+  const auto wait = std::make_shared<MembersWait>();
+  auto* verb = app.add_subcommand("members", "list the members of the cluster");
+  auto* count =
+      verb->add_option("--wait", wait->count, "first wait until so many members are alive")
+          ->type_name("N")
+          ->check(CLI::Range(1U, 8192U).description(""));
+  add_duration(*verb, "--timeout", wait->seconds, "fail after waiting that long (default: never)")
+      ->default_str("")
+      ->needs(count);
+  verb->callback([&options, &code, wait] { code = run_members(options, *wait); });
 }
 
 /// `waggle mount` and `waggle umount`.
@@ -152,11 +178,20 @@ void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& comman
   add_selection(*mount, command);
   mount->callback([&] { code = run_mount(options, command); });
   auto* umount = app.add_subcommand("umount", "end a mount, so that its files may be evicted");
-  add_path(*umount, "DIR", command.mount, "the directory of the mount")
-      ->required()
-      ->check(empty_value_problem);
+  auto* place = add_path(*umount, "DIR", command.mount, "the directory of the mount")
+                    ->check(empty_value_problem);
   add_node_selector(*umount, command.nodes, command.all);
-  umount->callback([&] { code = run_umount(options, command); });
+  const auto user = std::make_shared<std::string>();
+  umount->add_option("--user", *user, "end all mounts of this user (a name or an id) on this node")
+      ->type_name("USER")
+      ->check(empty_value_problem)
+      ->excludes(place)
+      ->excludes("--nodes")
+      ->excludes("--all");
+  umount->callback([&, user] {
+    if (user->empty() && command.mount.empty()) throw CLI::RequiredError("DIR");
+    code = user->empty() ? run_umount(options, command) : run_umount_user(options, *user);
+  });
   add_jobs(app, options, command.what, code);
 }
 
@@ -456,16 +491,17 @@ int run(int argc, char** argv) {
       [&] { code = selects_nodes() ? run_cluster_status(options, cache) : run_status(options); });
   add_live_verbs(app, options, code);
   add_inspect_verbs(app, options, code);
-  app.add_subcommand("members", "list the members of the cluster")->callback([&] {
-    code = run_members(options);
-  });
+  add_members(app, options, code);
   bool lists_names = false;
   auto* ls = app.add_subcommand("ls", "list the blobs on this node, or the content by name");
   ls->add_flag("--names", lists_names,
                "one row for each image, model or set of objects; implied by --nodes and --all");
+  ls->add_option("NAME", cache.what, "only this name; of waggle://NAME, the versions on all nodes")
+      ->check(empty_value_problem);
   add_node_selector(*ls, cache.nodes, cache.all);
   ls->callback([&] {
-    code = lists_names || selects_nodes() ? run_ls_names(options, cache) : run_ls(options);
+    code = lists_names || selects_nodes() || !cache.what.empty() ? run_ls_names(options, cache)
+                                                                 : run_ls(options);
   });
   auto* who_has = app.add_subcommand(
       "who-has", "list the nodes that hold a blob, an image, a model or objects");

@@ -8,6 +8,7 @@
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/content_name.hpp"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -66,11 +67,15 @@ std::string content_state_text(const ViewJson& row) {
     state = fmt::format(
         "{} %", bytes > 0 ? static_cast<int>(100 * row.value("have_bytes", 0.0) / bytes) : 0);
   return state + (row.value("pinned", false) ? ", pinned" : "") +
-         (row.value("mounted", false) ? ", mounted" : "");
+         (row.value("mounted", false) ? ", mounted" : "") +
+         (row.value("newest", false) ? ", newest" : "");
 }
 
 void print_names(const ViewJson& reply) {
   std::vector<std::vector<std::string>> rows = {{"NAME", "VERSION", "SIZE", "STATE", "HOLDERS"}};
+  const auto is_version = [](const ViewJson& row) { return row.contains("published_ms"); };
+  const bool has_versions = std::ranges::any_of(reply.at("content"), is_version);
+  if (has_versions) rows.back().insert(rows.back().end(), {"PUBLISHED", "OWNER", "ACCESS"});
   for (const ViewJson& row : reply.at("content")) {
     const std::string selection = row.value("selection", "");
     const auto holders = row.at("holders").get<std::vector<std::string>>();
@@ -80,6 +85,12 @@ void print_names(const ViewJson& reply) {
                     content_state_text(row),
                     (holders.empty() ? "-" : comma_list(holders, holders_shown_max)) +
                         (partial > 0 ? fmt::format(" ({} in part)", partial) : "")});
+    if (!is_version(row)) continue;
+    const auto seconds =
+        static_cast<std::time_t>(row.value("published_ms", std::uint64_t{0}) / 1000);
+    rows.back().insert(rows.back().end(),
+                       {fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds)),
+                        user_in(row, "owner"), row.value("public", false) ? "public" : "private"});
   }
   fmt::print("{}", format_table(rows));
   print_unanswered(reply);
@@ -105,7 +116,12 @@ int run_cluster_status(const Options& options, const NodeCommandOptions& selecti
 }
 
 int run_ls_names(const Options& options, const NodeCommandOptions& selection) {
-  return show_reply(options, fetch(options, "/api/v1/names?" + selector_parameters(selection)),
+  if (is_bad_publication(selection.what)) return exit_usage;
+  NodeCommandOptions asked = selection;
+  asked.all = asked.all || (asked.nodes.empty() && mirror::PublicationName::is_meant(asked.what));
+  const std::string name = asked.what.empty() ? "" : shown_subject(asked.what);
+  return show_reply(options,
+                    fetch(options, names_target(name, asked) + (asked.all ? "&history=true" : "")),
                     print_names);
 }
 

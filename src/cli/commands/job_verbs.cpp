@@ -20,13 +20,19 @@ int run_jobs(const Options& options) {
       options, fetch(options, "/api/v1/jobs"), [](const nlohmann::ordered_json& reply) {
         std::vector<std::vector<std::string>> rows{
             {"ID", "VERB", "NAME", "STATE", "SIZE", "DIRECTORY"}};
+        const bool has_users = std::ranges::any_of(
+            reply.at("jobs"), [](const auto& job) { return job.contains("user"); });
+        if (has_users) rows.back().emplace_back("USER");
         for (const auto& job : reply.at("jobs")) {
           const auto bytes = [&job](const char* field) {
             return format_bytes(job.value(field, std::uint64_t{0}));
           };
-          rows.push_back({job.value("id", ""), job.value("verb", ""), job.value("name", ""),
-                          job.value("state", ""), bytes("have_bytes") + " of " + bytes("size"),
+          std::string state = job.value("state", "");
+          if (state == "fetching" && job.value("verb", "") == "publish") state = "publishing";
+          rows.push_back({job.value("id", ""), job.value("verb", ""), job.value("name", ""), state,
+                          bytes("have_bytes") + " of " + bytes("size"),
                           job.value("directory", "")});
+          if (has_users) rows.back().push_back(user_in(job, "user"));
         }
         fmt::print("{}", format_table(rows));
       });

@@ -15,6 +15,8 @@ void release_deleted_links(const Options& options);
 /// Has waggled fetch `command.what`, and attaches its files at `command.mount`. Without a name,
 /// lists the mounts.
 [[nodiscard]] int run_mount(const Options& options, NodeCommandOptions command);
+/// Ends the mounts that a user has made on this node, and cancels those under way.
+[[nodiscard]] int run_umount_user(const Options& options, const std::string& user);
 /// Ends the mount at `command.mount`, on this node or on the selected ones.
 [[nodiscard]] int run_umount(const Options& options, const NodeCommandOptions& command);
 

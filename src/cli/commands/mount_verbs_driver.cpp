@@ -1,8 +1,11 @@
 // waggled makes the tree of files, and this process, which may have the right to mount, attaches
 // it. waggled is told first, so that no mount exists without its record.
-#include "cli/commands/mount_verbs.hpp"
-
+#include "base/io/users_driver.hpp"
+#include "base/text.hpp"
 #include "base/user_text.hpp"
+#include "cli/arguments.hpp"
+#include "cli/commands/job_verbs.hpp"
+#include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/table.hpp"
@@ -12,6 +15,7 @@
 #include "mirror/mount_tables_driver.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -39,6 +43,9 @@ Options exact(const Options& options) { return {options.api, true}; }
 void print_mounts(const MountJson& reply) {
   std::vector<std::vector<std::string>> rows = {
       {"DIRECTORY", "NAME", "VERSION", "SIZE", "LAYOUT", "KIND"}};
+  const bool has_users = std::ranges::any_of(
+      reply.at("mounts"), [](const MountJson& mount) { return mount.contains("user"); });
+  if (has_users) rows.back().emplace_back("USER");
   for (const MountJson& mount : reply.at("mounts")) {
     const auto damaged = mount.value("damaged_files", std::uint64_t{0});
     rows.push_back(
@@ -46,6 +53,7 @@ void print_mounts(const MountJson& reply) {
          short_version(mount.value("version", "")),
          format_bytes(mount.value("bytes", std::uint64_t{0})), mount.value("layout", ""),
          mount.value("kind", "") + (damaged > 0 ? fmt::format(", {} damaged", damaged) : "")});
+    if (has_users) rows.back().push_back(user_in(mount, "user"));
     for (const MountJson& with : mount.value("with", MountJson::array()))
       rows.push_back({mount.value("directory", ""), with.value("name", ""),
                       short_version(with.value("version", "")), "-", "-", "-"});
@@ -270,6 +278,53 @@ int unmount_here(const Options& options, const std::string& directory) {
 
 }  // namespace
 
+std::string user_in(const MountJson& object, const char* field) {
+  return object.contains(field) ? user_name_of(object.at(field).get<std::uint32_t>()) : "-";
+}
+
+int run_umount_user(const Options& options, const std::string& user) {
+  auto uid = uid_of(user);
+  if (unsigned long long number = 0;
+      !uid && mirror::parse_decimal(user, number) && number < UINT32_MAX)
+    uid = static_cast<std::uint32_t>(number);
+  if (!uid) {
+    print_error(quote_argument(user) + " is no user of this machine; give a name or a numeric id");
+    return exit_usage;
+  }
+  const auto is_users = [&uid](const MountJson& one) {
+    return one.value("user", UINT32_MAX) == *uid;
+  };
+  const auto jobs = fetch(options, "/api/v1/jobs");
+  if (!jobs) return exit_failed;
+  for (const MountJson& job : jobs->at("jobs")) {
+    if (is_users(job) && job.value("verb", "") == verb_name(Verb::mount))
+      static_cast<void>(call_api(options.api, "DELETE", job_target(job.value("id", ""))));
+  }
+  const auto listing = fetch_mounts(options);
+  if (!listing) return exit_failed;
+  if (options.api.starts_with("http://") || (listing->contains("quota") && *uid != ::geteuid()))
+    return mount_failed({"only an operator can end another user's mounts, over the unix socket"});
+  if (!listing->contains("volume_prefix"))
+    return mount_failed({"--user needs waggled 0.5.0; upgrade and restart it"});
+  bool has_failed = false;
+  MountJson ended = MountJson::array();
+  for (const MountJson& mount : listing->at("mounts")) {
+    if (!is_users(mount)) continue;
+    // The link in a job's private /tmp is out of sight.
+    const auto point =
+        MountPoint::open(mount.value("directory", ""), MountPoint::Parents::existing);
+    const bool is_detached =
+        !point || !point->shows(mount.value("path", "")) || detach_volume(options, *point, mount);
+    const auto kept = is_detached ? release_volume(options, mount, "") : std::nullopt;
+    has_failed = has_failed || !kept;
+    if (kept)
+      ended.push_back(
+          {{"directory", mount.at("directory")}, {"name", mount.at("name")}, {"kept", *kept}});
+  }
+  if (options.json) print_json({{"user", *uid}, {"mounts", ended}});
+  return has_failed ? exit_failed : exit_ok;
+}
+
 std::string volume_target(const std::string& id) {
   return "/api/v1/mounts?volume=" + mirror::encode_component(id);
 }
@@ -297,6 +352,7 @@ int run_mount(const Options& options, NodeCommandOptions command) {
   release_deleted_links(options);
   if (command.what.empty())
     return show_reply(options, fetch(options, "/api/v1/mounts"), print_mounts);
+  if (is_bad_publication(command.what)) return exit_usage;
   command.mount = mirror::mount_path_of(command.mount);
   const auto point = MountPoint::open(command.mount, MountPoint::Parents::create);
   if (!point) return mount_failed(point.error());

@@ -50,6 +50,8 @@ struct NodeCommandOptions {
 /// The name as waggled lists it; the text itself if it is no name.
 [[nodiscard]] std::string shown_subject(const std::string& typed);
 
+/// True after the user was told that it is a malformed waggle:// name.
+[[nodiscard]] bool is_bad_publication(const std::string& typed);
 /// Prints the warning of a job or a node, if it has one.
 void print_warning(const nlohmann::ordered_json& job);
 

@@ -100,13 +100,15 @@ std::optional<CommandJson> poll_command(const Options& options, const std::strin
   }
 }
 
-/// Runs a command on this node alone, with a progress bar.
+/// Runs a command on this node alone, with a progress bar. @param final_label  for the time after
+/// the last byte
 std::optional<CommandJson> run_with_bar(const Options& options, const std::string& label,
-                                        const std::string& target,
+                                        const std::string& final_label, const std::string& target,
                                         const std::string& authorization) {
   Progress progress(options, label);
   const auto started = post(options, target, authorization);
   if (!started) return std::nullopt;
+  bool is_fetched = false;
   return poll_command(options, started->at("id").get<std::string>(), [&](const CommandJson& nodes) {
     if (is_interrupted()) {
       progress.clear();
@@ -115,7 +117,13 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
       end_by_interruption();
     }
     for (const CommandJson& node : nodes) {
-      progress.set_totals(node.value("size", std::uint64_t{0}), 0);
+      const auto size = node.value("size", std::uint64_t{0});
+      const bool has_all =
+          size > 0 && node.value("have_bytes", std::uint64_t{0}) >= size && final_label != label;
+      if (std::exchange(is_fetched, has_all) != has_all)
+        progress.begin({has_all ? final_label : label});
+      if (has_all) continue;
+      progress.set_totals(size, 0);
       progress.set_done(node.value("have_bytes", std::uint64_t{0}), 0);
     }
   });
@@ -235,7 +243,8 @@ std::optional<CommandJson> run_job(const Options& options, Verb verb,
   // The query of a URL may hold a token.
   const std::string label = action + subject->substr(0, subject->find('?'));
   const auto reply =
-      run_with_bar(options, label, command_target(verb, *subject, command), authorization);
+      run_with_bar(options, label, command.mount.empty() ? label : "preparing the mount",
+                   command_target(verb, *subject, command), authorization);
   if (!reply) return std::nullopt;
   CommandJson job = reply->at("nodes").at(0);
   // The daemon leaves out the query of a URL.
@@ -246,6 +255,13 @@ std::optional<CommandJson> run_job(const Options& options, Verb verb,
   if (verb == Verb::rm) job["freed_bytes"] = job.at("size").get<std::uint64_t>();
   print_warning(job);
   return job;
+}
+
+bool is_bad_publication(const std::string& typed) {
+  const auto name = mirror::PublicationName::parse(typed);
+  if (name || !mirror::PublicationName::is_meant(typed)) return false;
+  print_error(quote_argument(typed) + ": " + name.error().message);
+  return true;
 }
 
 void print_warning(const CommandJson& job) {
@@ -289,6 +305,7 @@ int run_node_command(const Options& options, Verb verb, const NodeCommandOptions
     print_error(problem);
     return exit_usage;
   }
+  if (is_bad_publication(command.what)) return exit_usage;
   if (verb != Verb::unpin) release_deleted_links(options);
   const bool removes_blob = verb == Verb::rm && is_blob_to_remove(options, command);
   if (is_local && removes_blob) return run_rm(options, command.what);

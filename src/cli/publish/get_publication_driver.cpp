@@ -157,6 +157,7 @@ GetResult receive_publication(const Options& options, const GetOptions& get,
 }  // namespace
 
 int get_publication(const Options& options, const GetOptions& get) {
+  if (is_bad_publication(get.what)) return exit_usage;
   const std::string name = shown_subject(get.what);
   const std::string last_part = std::filesystem::path(name.substr(0, name.find('@'))).filename();
   const std::string directory = mirror::mount_path_of(get.output.empty() ? last_part : get.output);

@@ -1,6 +1,7 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
+#include "mirror/trees/file_hasher_driver.hpp"
 #include "mirror/trees/tree_writer_driver.hpp"
 
 #include <fcntl.h>
@@ -52,15 +53,18 @@ LinkRules::Target link_target_at(const std::string& path) {
 
 ModelError LocalTree::changed(const std::string& relative) const {
   return {mirror::quote_name(full_path(relative)) +
-          " changed while it was being read; run the command again when its writer has finished"};
+          " changed while it was being read; run the command again when its writer has finished, "
+          "or use --exclude"};
 }
 
-ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules) {
+ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules,
+                                       std::vector<std::string> exclude) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return tree_read_error(path);
   LocalTree tree;
   tree.root_ = path;
   tree.rules_ = rules;
+  tree.filter_.exclude = std::move(exclude);
   tree.is_file_ = !S_ISDIR(status.st_mode);
   auto added =
       tree.is_file_ ? tree.add(std::filesystem::path(path).filename()) : tree.add_children("");
@@ -123,7 +127,36 @@ ModelResult<void> LocalTree::check_followable(const std::string& relative) const
   return {};
 }
 
+bool LocalTree::is_left_out(const std::string& relative, const struct stat& status) {
+  static const auto outputs = [] {
+    std::array<struct stat, 2> files{};
+    ::fstat(STDOUT_FILENO, &files.front());
+    ::fstat(STDERR_FILENO, &files.back());
+    return files;
+  }();
+  if (S_ISDIR(status.st_mode)) return !filter_.accepts(relative + "/");
+  const bool is_output =
+      S_ISREG(status.st_mode) && std::ranges::any_of(outputs, [&](const auto& file) {
+        return file.st_dev == status.st_dev && file.st_ino == status.st_ino;
+      });
+  if (is_output) own_output_.push_back(relative);
+  return is_output;
+}
+
+bool LocalTree::has_same_bytes(const TreeEntry& entry) const {
+  const auto known = checksums_.find(entry.path);
+  if (known == checksums_.end()) return entry.size == 0;
+  const auto file = open(entry);
+  StreamChecksum again;
+  const auto take = [&again](ByteView piece) {
+    again.add(piece);
+    return true;
+  };
+  return file && mirror::read_pieces(file->get(), {}, take) && again.value() == known->second;
+}
+
 ModelResult<void> LocalTree::add(const std::string& relative) {
+  if (!filter_.exclude.empty() && !filter_.accepts(relative)) return {};
   const std::string path = full_path(relative);
   if (outline_.entries.size() == TreeManifest::entries_max)
     return ModelError{mirror::quote_name(root_) +
@@ -140,6 +173,9 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
       if (::stat(path.c_str(), &status) != 0) return tree_read_error(path);
     }
   }
+  if (is_left_out(relative, status)) return {};
+  const mode_t opening = S_ISDIR(status.st_mode) ? S_IXOTH : S_IROTH;
+  if (rules_.is_public && (status.st_mode & opening) == 0) closed_.push_back(relative);
   TreeEntry entry{relative, TreeEntry::Kind::directory};
   if (S_ISREG(status.st_mode)) {
     entry.kind = (status.st_mode & 0111) != 0 ? TreeEntry::Kind::executable : TreeEntry::Kind::file;
@@ -153,8 +189,9 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
     entry.target = std::filesystem::read_symlink(path, error);
     if (error) return changed(relative);
   } else if (!S_ISDIR(status.st_mode)) {
-    return ModelError{mirror::quote_name(path) +
-                      " is a device, a pipe or a socket, which cannot be published; move it away"};
+    return ModelError{
+        mirror::quote_name(path) +
+        " is a device, a pipe or a socket, which cannot be published; leave it out with --exclude"};
   }
   stamps_[relative] = tree_stamp_of(status);
   outline_.entries.push_back(std::move(entry));
@@ -198,22 +235,32 @@ ModelResult<ByteView> LocalTree::read() {
       auto opened = open(entry);
       if (!opened) return opened.error();
       file_ = std::move(*opened);
+      checksum_ = {};
     }
     const ssize_t count =
         ::read(file_.get(), &buffer_[filled],
                std::min<std::uint64_t>(buffer_.size() - filled, entry.size - offset_));
     if (count <= 0)
       return count == 0 ? changed(entry.path) : tree_read_error(full_path(entry.path));
+    checksum_.add(ByteView(buffer_).subspan(filled, static_cast<std::size_t>(count)));
     filled += static_cast<std::size_t>(count);
     offset_ += static_cast<std::uint64_t>(count);
+    if (offset_ == entry.size) checksums_[entry.path] = checksum_.value();
   }
   return ByteView(buffer_).first(filled);
 }
 
 ModelResult<void> LocalTree::check_unchanged() const {
-  const auto now = scan(root_, rules_);
+  const auto now = scan(root_, rules_, filter_.exclude);
   if (!now) return now.error();
-  const auto [before, after] = std::ranges::mismatch(stamps_, now->stamps_);
+  // A new hard link changes only the ctime.
+  const auto is_same = [&](const auto& a, const auto& b) {
+    return a == b || (a.first == b.first &&
+                      std::equal(a.second.begin(), a.second.end() - 2, b.second.begin()) &&
+                      *outline_.find(a.first) == *now->outline_.find(a.first) &&
+                      has_same_bytes(*outline_.find(a.first)));
+  };
+  const auto [before, after] = std::ranges::mismatch(stamps_, now->stamps_, is_same);
   if (before == stamps_.end() && after == now->stamps_.end()) return {};
   const bool is_new =
       before == stamps_.end() || (after != now->stamps_.end() && after->first < before->first);

@@ -5,22 +5,41 @@
 #include "cli/publish/link_rules.hpp"
 #include "mirror/publications/tree_manifest.hpp"
 
+#include <sys/stat.h>
+#include <xxhash.h>
+
 #include <array>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace waggle::cli {
 
+class StreamChecksum {
+ public:
+  StreamChecksum() { XXH3_64bits_reset(state_.get()); }
+  void add(ByteView bytes) { XXH3_64bits_update(state_.get(), bytes.data(), bytes.size()); }
+  [[nodiscard]] std::uint64_t value() const { return XXH3_64bits_digest(state_.get()); }
+
+ private:
+  std::unique_ptr<XXH3_state_t, XXH_errorcode (*)(XXH3_state_t*)> state_{XXH3_createState(),
+                                                                         &XXH3_freeState};
+};
+
 class LocalTree {
  public:
   /// Always follows a link that is the path itself. A file becomes a tree of one entry.
-  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path,
-                                                           LinkRules rules);
+  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path, LinkRules rules,
+                                                           std::vector<std::string> exclude = {});
 
   [[nodiscard]] const mirror::TreeManifest& outline() const { return outline_; }
   /// The paths of the links that were treated so, sorted.
   [[nodiscard]] std::vector<std::string> links(LinkRules::Action action) const;
+  /// Left out because this process writes its output there.
+  [[nodiscard]] const std::vector<std::string>& own_output() const { return own_output_; }
+  /// In a public tree, the paths whose modes keep other users out.
+  [[nodiscard]] const std::vector<std::string>& closed() const { return closed_; }
   /// Fails if it is not the file that was scanned.
   [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
   /// The next bytes of all files in order; empty at the end. Valid until the next call.
@@ -30,6 +49,7 @@ class LocalTree {
     next_ = 0;
     offset_ = 0;
     file_.reset();
+    checksums_.clear();
   }
   /// Scans again, and names the first difference.
   [[nodiscard]] mirror::ModelResult<void> check_unchanged() const;
@@ -46,12 +66,18 @@ class LocalTree {
   [[nodiscard]] LinkRules::Action judge_link(const std::string& relative) const;
   /// Fails if the link leads nowhere, or to a directory from which the scan would come back to it.
   [[nodiscard]] mirror::ModelResult<void> check_followable(const std::string& relative) const;
+  [[nodiscard]] bool is_left_out(const std::string& relative, const struct stat& status);
+  /// Reads the file again.
+  [[nodiscard]] bool has_same_bytes(const mirror::TreeEntry& entry) const;
   /// Files of /proc have content although their size is 0.
   [[nodiscard]] bool is_empty(const mirror::TreeEntry& entry) const;
   [[nodiscard]] mirror::ModelError changed(const std::string& relative) const;
 
   std::string root_;
   LinkRules rules_;
+  mirror::ModelFilter filter_;
+  std::vector<std::string> own_output_;
+  std::vector<std::string> closed_;
   std::map<std::string, LinkRules::Action> links_;
   bool is_file_ = false;
   mirror::TreeManifest outline_;
@@ -59,6 +85,8 @@ class LocalTree {
   std::size_t next_ = 0;  ///< the entry that read() is at
   std::uint64_t offset_ = 0;
   Descriptor file_;
+  StreamChecksum checksum_;
+  std::map<std::string, std::uint64_t> checksums_;  ///< of the files that were read
   Bytes buffer_;
 };
 

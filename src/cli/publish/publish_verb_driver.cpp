@@ -6,6 +6,7 @@
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/http_client_driver.hpp"
+#include "cli/publish/copies_driver.hpp"
 #include "cli/publish/local_tree_driver.hpp"
 #include "cli/publish/publish_verb.hpp"
 #include "cli/table.hpp"
@@ -15,6 +16,8 @@
 
 #include <fmt/format.h>
 #include <sodium.h>
+
+#include <cmath>
 
 namespace waggle::cli {
 namespace {
@@ -74,17 +77,24 @@ mirror::ModelResult<LocalTree> scan_with_progress(const Options& options,
   LinkRules rules{.is_public = publish.is_public};
   if (publish.links == "keep") rules.mode = LinkRules::Mode::keep;
   if (publish.links == "follow") rules.mode = LinkRules::Mode::follow;
-  return LocalTree::scan(publish.path, rules);
+  return LocalTree::scan(publish.path, rules, publish.exclude);
 }
 
-/// "5 links out of the tree ('a', 'b', 'c', ...)"
-std::string outward_links_text(const std::vector<std::string>& paths) {
+std::string counted(std::size_t count, const char* noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+/// "('a', 'b', 'c', ...)"
+std::string first_paths_text(const std::vector<std::string>& paths) {
   constexpr std::size_t named_max = 3;
   std::string names;
   for (std::size_t i = 0; i < std::min(paths.size(), named_max); ++i)
     names += (i == 0 ? "" : ", ") + mirror::quote_name(paths[i]);
-  return fmt::format("{} link{} out of the tree ({}{})", paths.size(), paths.size() == 1 ? "" : "s",
-                     names, paths.size() > named_max ? ", ..." : "");
+  return "(" + names + (paths.size() > named_max ? ", ...)" : ")");
+}
+
+std::string outward_links_text(const std::vector<std::string>& paths) {
+  return counted(paths.size(), "link") + " out of the tree " + first_paths_text(paths);
 }
 
 /// Tells the user where the version may differ from what they expect. @return the same for --json
@@ -109,6 +119,12 @@ nlohmann::ordered_json report_tree(const LocalTree& tree, const std::string& pat
       warn(fmt::format("kept {}, which will lead nowhere in a mount: {}", outward_links_text(kept),
                        cause));
   }
+  if (!tree.own_output().empty())
+    print_error("left out this command's own output " + first_paths_text(tree.own_output()));
+  if (!tree.closed().empty())
+    warn(fmt::format(
+        "--public opens {} that other users cannot read here {}; --exclude leaves such ones out",
+        counted(tree.closed().size(), "path"), first_paths_text(tree.closed())));
   if (tree.outline().file_count() == 0)
     warn(mirror::quote_name(path) +
          " has no files, so the newest version will be empty; if its files are behind links, use "
@@ -122,6 +138,37 @@ bool selects_a_node(const Options& options, const nlohmann::ordered_json& starte
   const auto command = fetch(options, "/api/v1/commands/" + started.value("id", ""));
   if (command && command->at("nodes").empty()) print_error(no_receiver_problem);
   return command && !command->at("nodes").empty();
+}
+
+void print_published(const nlohmann::ordered_json& publication) {
+  const auto number = [&publication](const char* field) {
+    return publication.value(field, std::uint64_t{0});
+  };
+  std::string needs;
+  if (publication.contains("transfer_bytes"))
+    needs = fmt::format("; a receiver {}needs {}",
+                        number("transfer_bytes") < number("bytes") ? "that is up to date " : "",
+                        format_bytes(number("transfer_bytes")));
+  fmt::print("{}@{}: {} in {}{}\n", publication.value("name", ""),
+             short_version(publication.value("version", "")), format_bytes(number("bytes")),
+             counted(number("files"), "file"), needs);
+}
+
+/// For --ttl and --copies. False after the user was told.
+bool keeps_version(const Options& options, const PublishOptions& publish,
+                   nlohmann::ordered_json& publication) {
+  if (!publication.contains("transfer_bytes") && (publish.ttl_seconds > 0 || publish.copies > 1)) {
+    print_error(
+        "the version is published, but --ttl and --copies need waggled 0.5.0; upgrade and restart "
+        "it");
+    return false;
+  }
+  if (publish.copies == 1) return true;
+  const auto holders = pin_copies(
+      options, {publication.value("name", ""), publication.value("version", "")}, publish.copies);
+  publication["copies"] = holders;
+  if (!options.json) fmt::print("pinned on {}\n", format_strings(publication["copies"]));
+  return holders.size() >= publish.copies;
 }
 
 int await_receivers(const Options& options, const nlohmann::ordered_json& started,
@@ -154,8 +201,9 @@ int run_publish(const Options& options, const PublishOptions& publish) {
   release_deleted_links(options);
   const nlohmann::ordered_json report = report_tree(*tree, publish.path);
   const std::string target =
-      fmt::format("/api/v1/publications?what={}&public={}&keep={}",
-                  mirror::encode_component(name->name), publish.is_public, publish.keep);
+      fmt::format("/api/v1/publications?what={}&public={}&keep={}&ttl_ms={:.0f}",
+                  mirror::encode_component(name->name), publish.is_public, publish.keep,
+                  std::ceil(publish.ttl_seconds * 1000));
   std::optional<nlohmann::ordered_json> started;
   const auto upload =
       [&](std::string query,
@@ -172,13 +220,14 @@ int run_publish(const Options& options, const PublishOptions& publish) {
   auto publication = upload("&can_hash=true", tree->outline());
   if (publication && publication->is_null()) publication = upload("", outline_with_digests(*tree));
   if (!publication) return failed();
+  print_warning(*publication);
+  const std::string warning = publication->value("warning", "");
   publication->update(report);
-  if (!options.json) {
-    fmt::print("{}@{}: {} in {} files\n", name->name,
-               short_version(publication->value("version", "")),
-               format_bytes(tree->outline().bytes()), tree->outline().file_count());
-  }
-  const int code = started ? await_receivers(options, *started, *publication) : exit_ok;
+  if (!warning.empty() && report.contains("warning"))
+    (*publication)["warning"] = report.value("warning", "") + "; " + warning;
+  if (!options.json) print_published(*publication);
+  int code = started ? await_receivers(options, *started, *publication) : exit_ok;
+  if (!keeps_version(options, publish, *publication)) code = exit_failed;
   if (options.json) print_json(*publication);
   return code;
 }

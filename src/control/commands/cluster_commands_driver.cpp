@@ -62,6 +62,7 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
   if (std::string problem = command_problem(command); !problem.empty()) return {0, problem};
   if (!make_room()) return {0, too_many_commands, true};
   Started started{deps_.random.next_number(), command};
+  NameChanges removal = deps_.jobs.removal_for(command);
   if (command.nodes.empty()) {
     const JobStart job = start_job(command, authorization, std::nullopt);
     if (!job.progress) return {0, job.refusal, job.is_busy};
@@ -73,6 +74,10 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
     return {0, problem};
   }
   started_.push_back(std::move(started));
+  if (!removal.empty() && started_.back().own_job) {
+    started_.back().conclusion = std::make_shared<JobProgress>(steady_now(), "");
+    spawn(timer_.get_executor(), conclude(&started_.back(), std::move(removal)));
+  }
   drain();
   return {started_.back().id, "", false, started_.back().job,
           selector_warning(deps_.core, command.nodes)};
@@ -102,12 +107,37 @@ asio::awaitable<bool> ClusterCommands::wait_for_end(std::uint64_t id, Duration p
       [this, id] {
         const auto started = std::ranges::find(started_, id, &Started::id);
         if (started == started_.end()) return true;
-        return (!started->own_job || started->own_job->has_ended()) &&
-               std::ranges::all_of(started->remote, [&](const auto& node) {
-                 return started->sender->progress_of(node.first).has_ended();
-               });
+        return started->have_nodes_ended() &&
+               (!started->conclusion || started->conclusion->has_ended());
       },
       patience);
+}
+
+bool ClusterCommands::Started::have_nodes_ended() const {
+  return (!own_job || own_job->has_ended()) &&
+         std::ranges::all_of(remote, [this](const auto& node) {
+           return sender->progress_of(node.first).has_ended();
+         });
+}
+
+asio::awaitable<void> ClusterCommands::conclude(const Started* started, NameChanges removal) {
+  const auto have_ended = [started] { return started->have_nodes_ended(); };
+  co_await ends_.until(have_ended);
+  const bool is_kept =
+      started->own_job->has_failed() ||
+      std::ranges::any_of(started->remote, [started](const auto& node) {
+        const ops::CommandState state = started->sender->progress_of(node.first).state;
+        return state == ops::CommandState::failed || state == ops::CommandState::refused;
+      });
+  if (!is_kept) {
+    const bool is_recorded =
+        co_await deps_.jobs.record_removal(started->command.what, std::move(removal));
+    if (!is_recorded)
+      started->conclusion->fail(
+          {}, "cannot record the removal; check the disk, and repeat the command");
+  }
+  started->conclusion->end(steady_now());
+  ends_.notify();
 }
 
 JobStart ClusterCommands::start_job(const ops::NodeCommand& command, std::string_view authorization,
@@ -134,7 +164,11 @@ CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {
   callbacks.start = [this, refused = callbacks.refused](
                         const NodeId& sender,
                         const ops::NodeCommand& command) -> CommandReceiver::ProgressOf {
-    const JobStart job = start_job(command, {}, CommandOrigin{sender, origin_of(sender)});
+    ops::NodeCommand own = command;
+    if (const auto user = std::exchange(own.for_user, std::nullopt))
+      own.caller = {*user, *user == 0, true};
+    JobStart job{nullptr, user_problem(own, deps_.config)};
+    if (job.refusal.empty()) job = start_job(own, {}, CommandOrigin{sender, origin_of(sender)});
     if (!job.progress) {
       refused(sender, command.to_string(), job.refusal);
       return [reason = job.refusal] {
@@ -180,6 +214,7 @@ std::string ClusterCommands::start_on_selected(Started& started) {
            "try again later";
   ops::NodeCommand sent = started.command;
   sent.nodes = selector->label_terms();
+  sent.for_user = sent.caller.user();
   const bool has_self = select(*selector, started);
   problem = begin_sending(sent, started);
   if (!problem.empty()) return problem;
@@ -248,6 +283,9 @@ ops::CommandInfo ClusterCommands::info_of(const Started& started) const {
   if (started.own_job) {
     info.nodes.push_back({deps_.config.node.name, deps_.identity.node_id().to_string(),
                           started.own_job->at(steady_now())});
+    if (started.conclusion &&
+        (!started.conclusion->has_ended() || started.conclusion->has_failed()))
+      info.nodes.back().progress = started.conclusion->at(steady_now());
   }
   for (const auto& [id, remote] : started.remote) {
     const ops::CommandProgress& progress = started.sender->progress_of(id);
@@ -307,6 +345,7 @@ asio::awaitable<void> ClusterCommands::deliver_timeouts() {
       if (started.sender) started.sender->handle_timeout(steady_now());
     }
     drain();
+    ends_.notify();
   }
 }
 

@@ -7,6 +7,7 @@
 #include "control/commands/command_receiver.hpp"
 #include "control/commands/command_sender.hpp"
 #include "control/commands/round_trip.hpp"
+#include "node/names/name_records.hpp"
 #include "ops/commands.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -80,6 +81,10 @@ class ClusterCommands {
     std::uint64_t job = 0;                         ///< its id
     std::map<NodeId, Remote> remote{};             ///< the sender's nodes
     std::unique_ptr<CommandSender> sender{};
+    /// Of `rm --all`: this node is not done until the removal is recorded.
+    std::shared_ptr<JobProgress> conclusion{};
+
+    [[nodiscard]] bool have_nodes_ended() const;
   };
 
   [[nodiscard]] CommandReceiver::Callbacks receiver_callbacks();
@@ -97,6 +102,8 @@ class ClusterCommands {
   /// Starts a job whose end is told to those who wait for it.
   [[nodiscard]] JobStart start_job(const ops::NodeCommand& command, std::string_view authorization,
                                    const std::optional<CommandOrigin>& origin);
+  /// Records the removal of a publication, unless a node keeps its copy.
+  boost::asio::awaitable<void> conclude(const Started* started, NameChanges removal);
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();
 

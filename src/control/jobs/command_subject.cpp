@@ -75,6 +75,9 @@ std::string publication_problem(const ops::NodeCommand& command, const CommandSu
   const bool is_publication = std::holds_alternative<mirror::PublicationName>(subject);
   if (!command.draft.empty() && (!is_publication || !command.mount.empty() || !command.to.empty()))
     return "the parameter 'draft' applies only to a plain warm of a publication";
+  if (command.is_copy && (!is_publication || command.verb != Verb::warm || !command.pin ||
+                          !command.include.empty() || !command.exclude.empty()))
+    return "the parameter 'copy' applies only to a pin of a whole publication";
   return mount_problem(command, subject);
 }
 

@@ -24,6 +24,7 @@
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
 #include "node/store/cached_segments_driver.hpp"
 #include "objects/s3/grant.hpp"
@@ -109,6 +110,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             core,
             content.store(),
             content.lookups(),
+            content.name_table(),
             content.local_blobs(),
             content.writers(),
             cache.pins_driver(),
@@ -137,6 +139,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
     cache_.mounts().blob_changed(digest);
   });
   cache_.mounts().repairs().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
+  spawn(executor, upkeep_when_synced());
 }
 
 ContentJobs::~ContentJobs() {
@@ -145,6 +148,39 @@ ContentJobs::~ContentJobs() {
 }
 
 void ContentJobs::restore_pause() { pause_->restore(); }
+
+boost::asio::awaitable<void> ContentJobs::upkeep_when_synced() {
+  const auto is_synced = [this] { return core_.is_ready() && deps_.names.is_current(); };
+  co_await core_.waits().until(is_synced);
+  upkeep();
+}
+
+NameChanges ContentJobs::removal_for(const ops::NodeCommand& command) const {
+  const auto name = mirror::PublicationName::parse(command.what);
+  if (command.verb != Verb::rm || command.nodes != "*" || !name) return {};
+  return publications().history(*name).remove(name->version, command.caller.user(),
+                                              deps_.names.agreed_ms());
+}
+
+boost::asio::awaitable<bool> ContentJobs::record_removal(std::string what, NameChanges removal) {
+  deps_.names.change(removal);
+  const bool is_written = co_await deps_.names.written();
+  const PublicationNames names = publications();
+  const auto name = mirror::PublicationName::parse(what);
+  co_await names.forget(*name);
+  co_return is_written;
+}
+
+std::uint64_t ContentJobs::bytes_of_user(std::uint32_t uid) const {
+  UserUsage usage(uid);
+  for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+    if (!snapshot->files.empty() &&
+        deps_.pins.table().holds(snapshot->pin, snapshot->files.back().digest))
+      usage.add_pinned(*snapshot);
+  }
+  usage.add_volumes(deps_.mounts.table(), "");
+  return usage.bytes();
+}
 
 JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization,
                             const std::optional<CommandOrigin>& origin) {
@@ -166,7 +202,8 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   if (const auto* digest = std::get_if<Digest>(&subject)) return start_on_blob(command, *digest);
   const Caller caller{std::string(authorization), origin.has_value()};
   if (command.verb == Verb::rm) return start_removal(command, caller);
-  if (command.verb == Verb::unpin) return start_unpinning(command);
+  if (command.verb == Verb::unpin)
+    return start_unpinning(command, !origin && command.nodes.empty());
   return start_fetch(command, caller, {});
 }
 
@@ -218,19 +255,20 @@ JobStart ContentJobs::add_job(
 
 bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& name,
                            const std::string& version) const {
-  const auto publication = Publication::find(deps_.lookups, {name, version});
-  if (publication && !version.empty()) return publication->is_readable_by(caller);
+  const PublicationHistory history = publications().history({name, version});
+  if (const auto versions = history.versions(version); !versions.empty() && !version.empty())
+    return versions.front().publication.is_readable_by(caller);
   // Loose blobs, and a version that no node has whole, may be private.
-  const auto newest = version.empty() ? publication : Publication::find(deps_.lookups, {name});
-  return newest && Publication{.owner = newest->owner}.is_readable_by(caller);
+  const auto owner = history.owner();
+  return owner && Publication{.owner = *owner}.is_readable_by(caller);
 }
 
 std::string ContentJobs::owner_problem(const ops::NodeCommand& command) const {
   if (!command.caller.is_user || (command.verb != Verb::rm && command.verb != Verb::unpin))
     return {};
   const std::string name = std::get<mirror::PublicationName>(subject_of(command)).name;
-  const auto newest = Publication::find(deps_.lookups, {name});
-  if (newest && newest->owner != command.caller.uid) return newest->refusal();
+  const auto owner = publications().history({name}).owner();
+  if (owner && owner != command.caller.uid) return Publication{.owner = *owner}.refusal();
   const LocalVersions versions(deps_.snapshots.all(), name);
   for (const auto& [publication, snapshot] : versions.all()) {
     if (publication.owner != command.caller.uid) return publication.refusal();
@@ -269,6 +307,23 @@ void ContentJobs::cancel_mounts_at(const std::string& directory) {
 void ContentJobs::upkeep() {
   for (const JobId id : table_.abandoned(steady_now())) cancel_unwanted(id);
   std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
+  if (core_.is_ready()) content_.lookups().announce_pause();
+  const bool accepts_rm = std::ranges::count(config_.cluster.accept, "rm") > 0;
+  for (const mirror::PublicationName& gone : publications().reconcile()) {
+    // A running job may be publishing the same files again.
+    const bool is_in_use =
+        std::ranges::any_of(table_.all(),
+                            [&](const auto& job) {
+                              return job.second.is_open() && job.second.command.verb != Verb::rm &&
+                                     job.second.command.what.starts_with(gone.name);
+                            }) ||
+        std::ranges::any_of(deps_.mounts.all(), [&](const auto& volume) {
+          const std::vector<SnapshotPtr>& shown = volume.second.snapshots;
+          return !shown.empty() &&
+                 mirror::is_named_by(gone, shown.front()->pin.name, shown.front()->version);
+        });
+    if (accepts_rm && !is_in_use) static_cast<void>(start({Verb::rm, gone.to_string()}, {}));
+  }
 }
 
 JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
@@ -295,8 +350,11 @@ JobStart ContentJobs::start_unmount(const ops::NodeCommand& command) {
 }
 
 JobStart ContentJobs::switch_pause(const ops::NodeCommand& command, const std::string& origin) {
-  if (command.verb == Verb::resume) return {pause_->resume(origin)};
-  return {pause_->pause(pause_duration(command), command.duration, origin)};
+  JobStart job{command.verb == Verb::resume
+                   ? pause_->resume(origin)
+                   : pause_->pause(pause_duration(command), command.duration, origin)};
+  content_.lookups().announce_pause();
+  return job;
 }
 
 JobStart ContentJobs::start_bench(const ops::NodeCommand& command, const NodeId& sender) {
@@ -357,6 +415,9 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   if (const auto id = table_.join(steady_now(), command, credentials))
     return {table_.all().at(*id).progress, "", false, *id};
   std::string refusal = grant_problem(command, caller);
+  if (command.pin && !mirror::PublicationName::is_meant(command.what) &&
+      deps_.names.records().count(RecordKind::pin) >= NameRecords::pins_max)
+    refusal = "the cluster has the limit of 65536 pinned versions; use `waggle unpin --all`";
   auto options = warm_options(command, caller, refusal);
   if (!options) return {nullptr, refusal};
   options->is_repair = request.options.is_repair;
@@ -412,12 +473,14 @@ JobStart ContentJobs::start_removal(const ops::NodeCommand& command, const Calle
   });
 }
 
-JobStart ContentJobs::start_unpinning(const ops::NodeCommand& command) {
+JobStart ContentJobs::start_unpinning(const ops::NodeCommand& command, bool is_only_here) {
   return add_job(command, "", [&](JobId, auto progress) -> std::shared_ptr<CacheJob> {
     const CommandSubject subject = subject_of(command);
     if (const auto* image = std::get_if<mirror::ImageName>(&subject))
       return make_image_unpinning(deps_, content_.registries(), *image, progress);
     const auto released = remove_pins(deps_.pins, pins_named(subject, deps_.snapshots.all()));
+    if (!released && is_only_here && std::holds_alternative<mirror::PublicationName>(subject))
+      progress->warn("it is not pinned on this node; `waggle unpin --all` reaches all nodes");
     end_unpinning(deps_, released.value_or(std::set<Digest>()), progress);
     return nullptr;
   });

@@ -5,6 +5,7 @@
 #include "base/ids.hpp"
 #include "control/jobs/engine/fetch_job_driver.hpp"
 #include "control/jobs/job_driver.hpp"
+#include "control/publications/publication_names_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "ops/commands.hpp"
 #include "ops/http_api.hpp"
@@ -60,6 +61,12 @@ class ContentJobs {
   /// True if this is a version of a publication which the caller may read.
   [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
                               const std::string& version) const;
+  [[nodiscard]] PublicationNames publications() const { return PublicationNames(deps_); }
+  /// What `rm --all` of a publication has to record; empty for other commands.
+  [[nodiscard]] NameChanges removal_for(const ops::NodeCommand& command) const;
+  [[nodiscard]] boost::asio::awaitable<bool> record_removal(std::string what, NameChanges removal);
+  /// What the user's mounts and pins take on this node.
+  [[nodiscard]] std::uint64_t bytes_of_user(std::uint32_t uid) const;
   /// Continues a pause from before the restart.
   void restore_pause();
   /// The warm and unpin jobs of images, models and objects, newest last.
@@ -75,7 +82,7 @@ class ContentJobs {
   [[nodiscard]] bool leave(JobId id) { return table_.all().contains(id) && table_.leave(id); }
   /// Cancels the jobs that would give a caller a volume for this directory.
   void cancel_mounts_at(const std::string& directory);
-  /// Cancels the jobs whose callers are gone.
+  /// Cancels the jobs whose callers are gone, and follows the name records.
   void upkeep();
 
  private:
@@ -85,6 +92,7 @@ class ContentJobs {
     bool is_remote = false;
   };
 
+  boost::asio::awaitable<void> upkeep_when_synced();
   /// Why a user may not remove or unpin the publication, or empty.
   [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
   [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);
@@ -101,7 +109,7 @@ class ContentJobs {
   /// See MountRepairs::on_refetch().
   void start_repair(const std::string& name, std::vector<std::string> paths);
   [[nodiscard]] JobStart start_removal(const ops::NodeCommand& command, const Caller& caller);
-  [[nodiscard]] JobStart start_unpinning(const ops::NodeCommand& command);
+  [[nodiscard]] JobStart start_unpinning(const ops::NodeCommand& command, bool is_only_here);
   [[nodiscard]] JobSources make_sources(const JobContext& job, const ops::NodeCommand& command,
                                         const Caller& caller);
   [[nodiscard]] mirror::HubCaller hub_caller(const ops::NodeCommand& command,

@@ -2,11 +2,18 @@
 #include "control/jobs/job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/shared_lookups.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
 namespace waggle::node {
+
+std::optional<content::NamedBlob> JobDeps::last_pin_of(const std::string& name) const {
+  const auto pin = content::last_pin_of(
+      lookups.versions(name), [this](const Digest& root) { return store.is_available(root); });
+  return pin ? std::optional(pin->root) : std::nullopt;
+}
 
 BlobStorage JobDeps::storage_of(const Digest& digest) const {
   if (core.inventory().size_here(digest)) return BlobStorage::complete;
@@ -42,6 +49,7 @@ void end_unpinning(const JobDeps& deps, std::set<Digest> released,
     progress->add_size(known->size);
     progress->add_present(known->size);
   }
+  deps.snapshots.share_names();
   end_when_pins_are_saved(deps.pins, std::move(progress));
 }
 

@@ -5,6 +5,7 @@
 #include "cache/pin_table.hpp"
 #include "content/blob_store.hpp"
 #include "content/blob_writer.hpp"
+#include "content/name_service.hpp"
 #include "content/shared_lookups.hpp"
 #include "control/jobs/engine/trouble.hpp"
 #include "control/jobs/job_table.hpp"
@@ -21,6 +22,7 @@ namespace waggle::node {
 class CoreLoop;
 class LocalBlobs;
 class Mounts;
+class NameTable;
 class PinsDriver;
 class Snapshots;
 
@@ -44,6 +46,7 @@ struct JobDeps {
   CoreLoop& core;
   content::BlobStore& store;
   content::SharedLookups& lookups;
+  NameTable& names;
   LocalBlobs& local;
   content::BlobWriters& writers;
   PinsDriver& pins;
@@ -59,6 +62,8 @@ struct JobDeps {
   /// Calls CacheJob::give_way() of all jobs, and returns the sum.
   std::function<std::uint64_t()> make_copies_give_way;
 
+  /// See content::last_pin_of().
+  [[nodiscard]] std::optional<content::NamedBlob> last_pin_of(const std::string& name) const;
   [[nodiscard]] BlobStorage storage_of(const Digest& digest) const;
   [[nodiscard]] bool is_here(const Digest& digest) const {
     return storage_of(digest) == BlobStorage::complete;

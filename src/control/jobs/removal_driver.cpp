@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/publications/local_versions.hpp"
+#include "control/publications/publication_names_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/named_content_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -75,7 +76,9 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
           return inventory.holds().is_mounted(blob);
         }))
       progress_->warn("mounted files stay until `waggle umount`");
-    co_await withdraw_publication();
+    const PublicationNames publications(deps_);
+    if (const auto* name = std::get_if<mirror::PublicationName>(&request_.name))
+      co_await publications.forget(*name);
     end_when_pins_are_saved(deps_.pins, progress_);
   }
 
@@ -84,22 +87,6 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     if (!deps_.core.inventory().catalog().is_being_downloaded(blob)) return;
     deps_.core.input(
         [&](TimePoint now, transfer::Exchange& exchange) { exchange.close_unread(now, blob); });
-  }
-
-  /// Frees the name if its newest version has no holder left. Others may be removing it just now.
-  asio::awaitable<void> withdraw_publication() {
-    const auto* removed = std::get_if<mirror::PublicationName>(&request_.name);
-    if (removed == nullptr) co_return;
-    const mirror::PublicationName name{removed->name};
-    const auto newest = Publication::find(deps_.lookups, name);
-    if (!newest || (!removed->version.empty() && !blobs_.contains(newest->manifest.digest)))
-      co_return;
-    const auto has_no_holder = [&] { return !deps_.store.is_available(newest->manifest.digest); };
-    const bool is_gone =
-        co_await deps_.core.waits().until(has_no_holder, std::chrono::milliseconds(500));
-    if (!is_gone || Publication::find(deps_.lookups, name) != newest) co_return;
-    deps_.lookups.keep(Publication::shared_name(name), {}, content::SharedLookups::Reach::cluster);
-    deps_.snapshots.share_names();
   }
 
   /// Those are left by an interrupted `waggle mount`. A real mount fails the job.

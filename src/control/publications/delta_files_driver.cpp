@@ -11,37 +11,71 @@ namespace waggle::node {
 
 namespace asio = boost::asio;
 
-asio::awaitable<std::optional<Bytes>> FileIntake::compare(std::shared_ptr<const Bytes> block) {
-  const auto frame = std::make_shared<Bytes>();
-  const std::function<bool()> work = [block, base = base_, at = done_, frame,
-                                      checksums = whole_ ? nullptr : checksums_] {
-    Bytes old(block->size());
-    if (!base->read(at, old)) return false;
-    *frame = delta_frame(old, *block);
-    if (checksums) checksums->push_back(XXH3_64bits(block->data(), block->size()));
-    return true;
-  };
-  const bool is_compared = co_await blobs_.on_worker(work);
-  if (!is_compared) co_return std::nullopt;
-  co_return std::move(*frame);
+DeltaInput delta_input_of(const cache::BlobHandle& file) {
+  return {file ? file->size() : 0, [file](std::uint64_t offset, MutableByteView out) {
+            return file->read(offset, out).has_value();
+          }};
 }
 
-JobStep FileIntake::write(std::shared_ptr<const Bytes> block, Bytes frame) {
+asio::awaitable<const mirror::TreeEntry*> find_base(
+    PublicationBlobs* blobs, std::vector<const mirror::TreeEntry*> candidates,
+    const mirror::TreeEntry* file, ByteView first_block) {
+  if (candidates.empty()) co_return nullptr;
+  // The sample may lie in the only part that has changed.
+  const mirror::TreeEntry* first = candidates.front();
+  const mirror::TreeEntry* best =
+      first->path == file->path || first->size == file->size || candidates.size() == 1 ? first
+                                                                                       : nullptr;
+  double best_likeness = DeltaAligner::likeness_min;
+  for (const mirror::TreeEntry* candidate : candidates) {
+    const cache::BlobHandle base = co_await blobs->open(candidate->digest);
+    double likeness = 0;
+    const std::function<bool()> compare = [&] {
+      likeness = DeltaAligner(delta_input_of(base), file->size).likeness(first_block);
+      return true;
+    };
+    if (base) co_await blobs->on_worker(compare);
+    if (likeness > best_likeness) best = candidate;
+    best_likeness = std::max(best_likeness, likeness);
+    // A directory may keep earlier steps too, which are only a little less alike.
+    constexpr double unbeatable = 0.97;
+    if (likeness >= (candidate->path == file->path ? DeltaAligner::likeness_min : unbeatable))
+      break;
+  }
+  co_return best;
+}
+
+asio::awaitable<std::optional<DeltaRecord>> FileIntake::compare(
+    std::shared_ptr<const Bytes> block) {
+  std::optional<DeltaRecord> record;
+  const std::function<bool()> work = [&] {
+    auto aligned = aligner_.align(done_, *block);
+    if (!aligned) return false;
+    record = {delta_frame(aligned->base, *block), {}, std::move(aligned->runs)};
+    if (!whole_) checksums_.push_back(XXH3_64bits(block->data(), block->size()));
+    return true;
+  };
+  co_await blobs_.on_worker(work);
+  co_return record;
+}
+
+JobStep FileIntake::write(std::shared_ptr<const Bytes> block, DeltaRecord record) {
   if (auto trouble = co_await end_write()) co_return trouble;
   whole_->begin_write(std::move(block));
-  frame_ = std::move(frame);
+  record_ = std::move(record);
   co_return std::nullopt;
 }
 
 JobStep FileIntake::end_write() {
   if (auto trouble = co_await whole_->end_write()) co_return trouble;
-  auto frame = std::exchange(frame_, std::nullopt);
-  if (!delta_ || !frame) co_return std::nullopt;
+  auto record = std::exchange(record_, std::nullopt);
+  if (!delta_ || !record) co_return std::nullopt;
   const auto steps = whole_->last_steps();
-  DeltaRecord{*std::move(frame), {steps.begin(), steps.end()}}.append_to(records_);
+  record->steps.assign(steps.begin(), steps.end());
+  record->append_to(records_);
   const std::uint64_t done = whole_->written().size;
-  bool pays = may_delta_pay(delta_->written().size + records_.size(), done, base_->size());
-  if (pays && (records_.size() >= delta_block_bytes || done == base_->size())) {
+  bool pays = may_delta_pay(delta_->written().size + records_.size(), done, size_);
+  if (pays && (records_.size() >= delta_block_bytes || done == size_)) {
     const JobOutcome outcome = co_await delta_->append(records_);
     pays = !outcome;
     records_.clear();
@@ -55,7 +89,7 @@ JobStep FileIntake::catch_up() {
   for (std::uint64_t at = 0; at < done_; at += delta_block_bytes) {
     const auto block = std::make_shared<Bytes>();
     const std::function<bool()> read = [block, base = base_, at,
-                                        checksum = checksums_->at(at / delta_block_bytes)] {
+                                        checksum = checksums_.at(at / delta_block_bytes)] {
       block->resize(delta_block_bytes);
       return base->read(at, *block) && XXH3_64bits(block->data(), block->size()) == checksum;
     };
@@ -63,18 +97,22 @@ JobStep FileIntake::catch_up() {
     if (!is_read)
       co_return "the cached copy of the previous version is damaged; run `waggle verify`, and "
 "publish again";
-    if (auto trouble = co_await write(block, Bytes())) co_return trouble;
+    const DeltaRecord unchanged;
+    if (auto trouble = co_await write(block, unchanged)) co_return trouble;
   }
   co_return std::nullopt;
 }
 
 JobStep FileIntake::add(std::shared_ptr<const Bytes> block) {
-  std::optional<Bytes> frame;
-  if (delta_) frame = co_await compare(block);
-  if (!frame) delta_.reset();
+  std::optional<DeltaRecord> record;
+  if (delta_) record = co_await compare(block);
+  if (!record) delta_.reset();
+  const bool is_equal =
+      record && record->frame.empty() && record->runs.empty() && base_->size() == size_;
+  DeltaRecord written = std::move(record).value_or(DeltaRecord());
   JobOutcome outcome;
-  if (!whole_ && (!frame || !frame->empty())) outcome = co_await catch_up();
-  if (whole_ && !outcome) outcome = co_await write(block, std::move(frame).value_or(Bytes()));
+  if (!whole_ && !is_equal) outcome = co_await catch_up();
+  if (whole_ && !outcome) outcome = co_await write(block, std::move(written));
   done_ += block->size();
   co_return outcome;
 }
@@ -91,29 +129,29 @@ JobStep FileIntake::finish(mirror::TreeBlob* blob) {
   co_return co_await blobs_.commit(delta_.get());
 }
 
-asio::awaitable<bool> rebuild_from_delta(PublicationBlobs* blobs, mirror::TreeBlob blob) {
-  const cache::BlobHandle base = co_await blobs->open(blob.base, blob.whole.size);
-  const cache::BlobHandle delta = co_await blobs->open(blob.delta.digest, blob.delta.size);
-  if (!base || !delta) co_return false;
+asio::awaitable<bool> rebuild_from_deltas(PublicationBlobs* blobs,
+                                          std::vector<mirror::TreeBlob> chain) {
+  const cache::BlobHandle base = co_await blobs->open(chain.front().base);
+  if (!base) co_return false;
+  DeltaInput input = delta_input_of(base);
+  std::shared_ptr<PatchedFile> file;
+  for (const mirror::TreeBlob& link : chain) {
+    const cache::BlobHandle delta = co_await blobs->open(link.delta.digest);
+    if (!delta) co_return false;
+    file = std::make_shared<PatchedFile>(input, delta_input_of(delta), link.whole.size);
+    input = {link.whole.size, std::bind_front(&PatchedFile::read, file)};
+  }
+  const mirror::TreeBlob& blob = chain.back();
   const auto whole = blobs->create();
-  const auto read_next = [delta,
-                          position = std::make_shared<std::uint64_t>(0)](MutableByteView out) {
-    return delta->read(std::exchange(*position, *position + out.size()), out).has_value();
-  };
-  const auto steps = std::make_shared<std::vector<Midstate>>();
   for (std::uint64_t at = 0; at < blob.whole.size; at += delta_block_bytes) {
-    const auto block = std::make_shared<Bytes>();
-    const std::function<bool()> work = [base, read_next, block, steps, at] {
-      block->resize(std::min<std::uint64_t>(delta_block_bytes, base->size() - at));
-      auto record = DeltaRecord::decode(read_next, block->size());
-      if (!record) return false;
-      *steps = std::move(record->steps);
-      return base->read(at, *block) && apply_delta(record->frame, *block);
+    std::optional<PatchedFile::Block> block;
+    const std::function<bool()> work = [&] {
+      return (block = file->block(at / delta_block_bytes)).has_value();
     };
-    const bool is_applied = co_await blobs->on_worker(work);
+    co_await blobs->on_worker(work);
     const JobOutcome outcome = co_await whole->end_write();
-    if (!is_applied || outcome) co_return false;
-    whole->begin_write(block, *steps);
+    if (!block || outcome) co_return false;
+    whole->begin_write(std::make_shared<Bytes>(std::move(block->bytes)), block->steps);
   }
   JobOutcome outcome = co_await whole->end_write();
   if (outcome || whole->written() != blob.whole) co_return false;

@@ -8,6 +8,15 @@
 
 namespace waggle::node {
 
+namespace {
+
+void sort_newest_first(std::vector<LocalVersions::Version>& versions) {
+  std::ranges::sort(versions, std::greater(),
+                    [](const auto& one) { return one.publication.sequence; });
+}
+
+}  // namespace
+
 LocalVersions::LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots, std::string name)
     : name_(std::move(name)) {
   for (const auto& [id, snapshot] : snapshots) {
@@ -15,16 +24,49 @@ LocalVersions::LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots
     if (const auto publication = Publication::of(*snapshot))
       versions_.push_back({*publication, snapshot});
   }
-  std::ranges::sort(versions_, std::greater(),
-                    [](const Version& one) { return one.publication.sequence; });
+  sort_newest_first(versions_);
+}
+
+std::map<std::string, std::vector<LocalVersions::Version>> LocalVersions::by_name(
+    const std::map<std::string, SnapshotPtr>& snapshots) {
+  std::map<std::string, std::vector<Version>> names;
+  for (const auto& [id, snapshot] : snapshots) {
+    if (const auto publication = Publication::of(*snapshot))
+      names[snapshot->pin.name].push_back({*publication, snapshot});
+  }
+  for (auto& [name, versions] : names) sort_newest_first(versions);
+  return names;
+}
+
+std::set<Digest> LocalVersions::superseded_blobs(
+    const std::map<std::string, SnapshotPtr>& snapshots, std::set<Digest> blobs,
+    const std::function<bool(const Snapshot&)>& is_complete) {
+  std::set<SnapshotPtr> superseded;
+  for (const auto& [name, versions] : by_name(snapshots)) {
+    const auto newest = std::ranges::find_if(versions, [&](const Version& one) {
+      return !one.is_selection() && is_complete(*one.snapshot);
+    });
+    for (auto older = newest; older != versions.end(); ++older) {
+      if (older->publication.sequence == newest->publication.sequence ||
+          older->publication.owner != newest->publication.owner)
+        continue;
+      superseded.insert(older->snapshot);
+      for (const Digest& blob : older->snapshot->blobs()) blobs.insert(blob);
+    }
+  }
+  for (const auto& [id, snapshot] : snapshots) {
+    if (blobs.empty() || superseded.contains(snapshot)) continue;
+    for (const auto* entries : {&snapshot->files, &snapshot->parts}) {
+      for (const SnapshotEntry& entry : *entries) blobs.erase(entry.digest);
+    }
+  }
+  return blobs;
 }
 
 std::vector<LocalVersions::Version> LocalVersions::of_owner(std::uint32_t owner) const {
   std::vector<Version> found = versions_;
   std::erase_if(found, [owner](const Version& one) {
-    // A selection has a manifest of its own, even if it matches all files.
-    return one.publication.owner != owner ||
-           one.snapshot->files.front().digest != one.publication.manifest.digest;
+    return one.publication.owner != owner || one.is_selection();
   });
   return found;
 }

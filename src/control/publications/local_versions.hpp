@@ -14,7 +14,21 @@ class LocalVersions {
   struct Version {
     Publication publication;
     SnapshotPtr snapshot;
+
+    /// A selection has a manifest of its own, even if it matches all files.
+    [[nodiscard]] bool is_selection() const {
+      return snapshot->files.front().digest != publication.manifest.digest;
+    }
   };
+
+  /// all() of each name.
+  [[nodiscard]] static std::map<std::string, std::vector<Version>> by_name(
+      const std::map<std::string, SnapshotPtr>& snapshots);
+  /// The blobs that only versions need of which this node has a newer, complete one.
+  /// @param blobs  further candidates
+  [[nodiscard]] static std::set<Digest> superseded_blobs(
+      const std::map<std::string, SnapshotPtr>& snapshots, std::set<Digest> blobs,
+      const std::function<bool(const Snapshot&)>& is_complete);
 
   LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots, std::string name);
 

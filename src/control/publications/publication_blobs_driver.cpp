@@ -3,6 +3,7 @@
 
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 
 #include <sys/stat.h>
 
@@ -11,7 +12,7 @@
 namespace waggle::node {
 
 JobStep PublicationBlobs::wait_until_ready() {
-  const auto is_ready = [this] { return job_.deps.core.is_ready(); };
+  const auto is_ready = [this] { return job_.deps.core.is_ready() && job_.deps.names.is_synced(); };
   const bool is_in_time = co_await job_.blobs.until(is_ready, std::chrono::seconds(30));
   co_return trouble_if(is_in_time ? "" : "this node is starting or shutting down; try again later");
 }
@@ -66,10 +67,8 @@ void PublicationBlobs::discard_written() {
   core.pump();
 }
 
-boost::asio::awaitable<cache::BlobHandle> PublicationBlobs::open(Digest digest,
-                                                                 std::uint64_t size) {
-  const cache::BlobHandle file = co_await job_.deps.local.open_later(digest);
-  co_return file && file->size() == size ? file : nullptr;
+boost::asio::awaitable<cache::BlobHandle> PublicationBlobs::open(Digest digest) {
+  return job_.deps.local.open_later(digest);
 }
 
 content::Async<PublicationBlobs::Manifest> PublicationBlobs::read_manifest(content::Piece blob) {

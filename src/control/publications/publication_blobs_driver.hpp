@@ -33,8 +33,8 @@ class PublicationBlobs {
   /// Deletes the new blobs of a job that has failed and ended.
   void discard_written();
 
-  /// Null unless it is here with this size.
-  boost::asio::awaitable<cache::BlobHandle> open(Digest digest, std::uint64_t size);
+  /// Null unless it is here.
+  boost::asio::awaitable<cache::BlobHandle> open(Digest digest);
   /// From the cache or its holders. Null if it cannot be decoded.
   content::Async<Manifest> read_manifest(content::Piece blob);
   /// Runs work that may block. False, without running it, once the job has failed.

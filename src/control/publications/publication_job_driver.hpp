@@ -22,6 +22,9 @@ struct Upload {
   bool can_hash = false;  ///< the caller would come back with those digests
   /// Fills the buffer with the next bytes. False if the caller has given up.
   std::function<boost::asio::awaitable<bool>(MutableByteView)> read{};
+  std::uint64_t ttl_ms = 0;  ///< 0: its pins never end
+  /// Is told how many bytes a node needs that has the previous version.
+  std::function<void(std::uint64_t)> on_transfer_bytes{};
 };
 
 [[nodiscard]] std::unique_ptr<JobSource> make_upload_source(const JobContext& job,

@@ -6,18 +6,16 @@
 #include "control/publications/draft.hpp"
 #include "control/publications/local_versions.hpp"
 #include "control/publications/publication_job_driver.hpp"
+#include "control/publications/version_finder_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/content_name.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 
 namespace waggle::node {
 
 namespace {
-
-constexpr const char* no_holder_problem =
-    "no live node has all of this version; start or resume the node that published it, or publish "
-    "it again";
 
 JobStep skip_part(content::BodyPart /*part*/) { co_return std::nullopt; }
 
@@ -30,11 +28,17 @@ class PublicationSource final : public JobSource {
     const bool is_draft = !request_.command.draft.empty();
     JobOutcome outcome = co_await blobs_.wait_until_ready();
     if (!outcome && is_draft) outcome = co_await follow_draft();
-    if (!outcome && !is_draft) outcome = find();
+    if (!outcome && !is_draft) outcome = co_await finder_.choose(&chosen_);
     if (!outcome) outcome = co_await read_manifest(version);
-    if (!outcome && !is_draft && !is_all_available() && fall_back())
-      outcome = co_await read_manifest(version);
     if (outcome) co_return outcome;
+    const auto is_of_other_owner = [this](const LocalVersions::Version& one) {
+      return one.publication.owner != publication_.owner;
+    };
+    if (std::ranges::any_of(versions().all(), is_of_other_owner))
+      job_.progress.warn("its owner has changed; " + publication_.refusal());
+    if (!is_draft) co_await finder_.learn_skipped(publication_);
+    if (request_.command.is_copy && chosen_.keep > 0)
+      version->replaced = outdated_by_copy(version->outline.pin.root);
     version->tree = {manifest_,
                      publication_.is_public ? std::nullopt : std::optional(publication_.owner)};
     if (job_.options.has_target()) placed_ = manifest_->files_by_blob();
@@ -51,18 +55,20 @@ class PublicationSource final : public JobSource {
   }
 
   JobStep fetch(FileFetch* file) override {
-    const mirror::TreeBlob blob = files_[file->index()];
+    mirror::TreeBlob blob = files_[file->index()];
     const bool was_here = job_.deps.is_here(blob.whole.digest);
     file->hold(blob.whole.digest);
     if (!placed_.empty()) {
       if (auto trouble = co_await file->begin(placed_[file->index()])) co_return trouble;
     }
     if (file->is_needless() || (was_here && !file->is_copied())) co_return std::nullopt;
+    const std::vector<mirror::TreeBlob> chain = finder_.chain_to(blob);
+    blob.base = chain.front().base;
     const auto has_room = [&] { return was_here || room_.may_begin(blob); };
     co_await job_.blobs.until(has_room);
     const bool rebuilds = !was_here && file->is_first_attempt() && room_.may_use_base(blob);
     room_.begin(blob, rebuilds);
-    if (rebuilds) co_await rebuild(file, blob);
+    if (rebuilds) co_await rebuild(file, chain);
     if (file->is_first_attempt()) co_await job_.blobs.announced(blob.whole.digest);
     const content::BlobRef held = blobs_.adopt(blob.whole);
     JobOutcome outcome;
@@ -95,8 +101,21 @@ class PublicationSource final : public JobSource {
     }
     SnapshotPtr& made = version->snapshot = job_.deps.snapshots.find(snapshot.id());
     const bool is_pinned = made && job_.deps.snapshots.state_of(*made).is_pinned;
-    if (!made || made->files != snapshot.files || made->names != snapshot.names)
+    if (made && (!options.pin || (is_pinned && !request_.command.is_copy))) {
+      snapshot.pins_end_ms = made->names == snapshot.names || made->pins_end_ms == 0
+                                 ? made->pins_end_ms
+                                 : chosen_.pins_end_ms;
+      snapshot.follows_keep = made->follows_keep;
+    } else if (options.pin) {
+      // An operator can pin a version whose time has run out.
+      if (request_.command.is_copy || chosen_.pins_end_ms > job_.deps.names.agreed_ms())
+        snapshot.pins_end_ms = chosen_.pins_end_ms;
+      snapshot.follows_keep = request_.command.is_copy && (!is_pinned || made->follows_keep);
+    }
+    if (!made || made->files != snapshot.files || made->names != snapshot.names ||
+        made->pins_end_ms != snapshot.pins_end_ms || made->follows_keep != snapshot.follows_keep)
       made = job_.seal(std::move(snapshot));
+    if (request_.command.is_copy) co_return std::nullopt;
     // A pin of the name moves to the newest version; a pin of one version leaves the others alone.
     if (options.pin && !request_.name.version.empty()) {
       version->is_pin_fixed = true;
@@ -107,20 +126,29 @@ class PublicationSource final : public JobSource {
     co_return std::nullopt;
   }
 
+  boost::asio::awaitable<void> finished() override {
+    if (!chosen_.is_recorded && job_.deps.names.has_old_members())
+      static_cast<void>(PublicationNames(job_.deps).reconcile(request_.name.name));
+    co_return;
+  }
+
  private:
+  /// The earlier copies that give way to this one. An operator's pins stay.
+  [[nodiscard]] cache::PinTable::Filter outdated_by_copy(const Digest& root) const {
+    const LocalVersions local = versions();
+    const auto is_outdated =
+        local.outdated_by(root, publication_.owner, chosen_.keep, job_.deps.pins.table());
+    std::set<cache::ImagePin> pins;
+    for (const auto& [other, snapshot] : local.all()) {
+      if (snapshot->follows_keep && other.sequence < publication_.sequence &&
+          is_outdated(snapshot->pin))
+        pins.insert(snapshot->pin);
+    }
+    return [pins](const cache::ImagePin& pin) { return pins.contains(pin); };
+  }
+
   [[nodiscard]] LocalVersions versions() const {
     return {job_.deps.snapshots.all(), request_.name.name};
-  }
-
-  [[nodiscard]] bool may_read(const Publication& publication) const {
-    const ops::NodeCommand& command = request_.command;
-    return command.as_caller ? publication.is_public : publication.is_readable_by(command.caller);
-  }
-
-  [[nodiscard]] bool is_all_available() const {
-    return std::ranges::all_of(manifest_->blobs, [this](const mirror::TreeBlob& blob) {
-      return job_.deps.store.is_available(blob.whole.digest);
-    });
   }
 
   void add(const mirror::TreeBlob& blob) {
@@ -128,51 +156,10 @@ class PublicationSource final : public JobSource {
     job_.core.add(blob.whole.size, blob.whole.digest);
   }
 
-  JobOutcome find() {
-    const auto found = Publication::find(job_.deps.lookups, request_.name);
-    if (!found) {
-      job_.progress.note_not_found();
-      return "no node has it; `waggle ls --names --all` lists the publications";
-    }
-    publication_ = *found;
-    if (!may_read(publication_))
-      return publication_.refusal() + ", and " +
-             (request_.name.version.empty() ? "its newest" : "this") + " version is not public";
-    if (!job_.deps.store.is_available(found->manifest.digest)) fall_back();
-    const auto is_of_other_owner = [this](const LocalVersions::Version& version) {
-      return version.publication.owner != publication_.owner;
-    };
-    if (std::ranges::any_of(versions().all(), is_of_other_owner))
-      job_.progress.warn("its owner has changed; " + publication_.refusal());
-    return std::nullopt;
-  }
-
-  /// Takes the newest matching version that this node has whole. @return whether there is one
-  bool fall_back() {
-    if (has_damage_) return false;
-    const Publication wanted = publication_;
-    mirror::PublicationName taken{request_.name.name};
-    for (const auto& [other, snapshot] : versions().of_owner(wanted.owner)) {
-      if (!mirror::is_named_by(request_.name, snapshot->pin.name, snapshot->version) ||
-          !may_read(other) || !job_.deps.snapshots.state_of(*snapshot).is_complete)
-        continue;
-      publication_ = other;
-      taken.version = snapshot->version;
-      break;
-    }
-    if (taken.version.empty()) return false;
-    // The same version may have been published again, with other times or rights.
-    if (Publication::find(job_.deps.lookups, taken) == wanted) {
-      publication_.is_public = publication_.is_public && wanted.is_public;
-    } else {
-      job_.progress.warn("no live node has the newest version, so this is " + taken.version);
-    }
-    return true;
-  }
-
   /// Its blobs count as private until the end.
   JobStep follow_draft() {
     if (auto trouble = co_await blobs_.set_publication(publication_)) co_return trouble;
+    co_await finder_.learn_skipped(std::nullopt);
     const gossip::Gossip& gossip = job_.deps.core.distributor().gossip();
     Draft draft(job_.deps.lookups, request_.command.draft);
     for (TimePoint heard = steady_now();;) {
@@ -208,15 +195,7 @@ class PublicationSource final : public JobSource {
   }
 
   JobStep read_manifest(JobVersion* version) {
-    if (auto trouble = co_await blobs_.set_publication(publication_)) co_return trouble;
-    Result<PublicationBlobs::Manifest> read = mirror::MirrorError::not_found;
-    for (int attempt = 0; !read && attempt < JobCore::attempts_max; ++attempt) {
-      co_await job_.blobs.announced(publication_.manifest.digest);
-      blobs_.adopt(publication_.manifest);
-      read = co_await blobs_.read_manifest(publication_.manifest);
-    }
-    if (!read) co_return no_holder_problem;
-    manifest_ = *read;
+    if (auto trouble = co_await finder_.read_manifest(publication_, &manifest_)) co_return trouble;
     Digest digest;
     content::Piece shown = publication_.manifest;
     const std::function<bool()> select = [&] {
@@ -239,27 +218,31 @@ class PublicationSource final : public JobSource {
   }
 
   /// After a failure the blob is read whole.
-  boost::asio::awaitable<void> rebuild(const FileFetch* file, mirror::TreeBlob blob) {
-    const auto base = blobs_.hold_briefly(blob.base);
-    file->hold(blob.delta.digest);
-    co_await job_.blobs.announced(blob.delta.digest);
-    const content::BlobRef delta = blobs_.adopt(blob.delta);
-    auto opened = co_await job_.blobs.open(delta);
-    if (!opened) co_return;
-    const JobBlobs::Sink sink = skip_part;
-    if (const auto trouble =
-            co_await job_.blobs.drain(std::move(opened->reader), 0, opened->info.size, sink))
-      co_return;
-    co_await job_.blobs.stored(delta.digest);
-    const bool is_rebuilt = co_await rebuild_from_delta(&blobs_, blob);
-    if (is_rebuilt) file->count(blob.whole.size);
+  boost::asio::awaitable<void> rebuild(const FileFetch* file, std::vector<mirror::TreeBlob> chain) {
+    const auto base = blobs_.hold_briefly(chain.front().base);
+    for (const mirror::TreeBlob& blob : chain) {
+      file->hold(blob.delta.digest);
+      co_await job_.blobs.announced(blob.delta.digest);
+      const content::BlobRef delta = blobs_.adopt(blob.delta);
+      auto opened = co_await job_.blobs.open(delta);
+      if (!opened) co_return;
+      const JobBlobs::Sink sink = skip_part;
+      if (const auto trouble =
+              co_await job_.blobs.drain(std::move(opened->reader), 0, opened->info.size, sink))
+        co_return;
+      co_await job_.blobs.stored(delta.digest);
+    }
+    const bool is_rebuilt = co_await rebuild_from_deltas(&blobs_, chain);
+    if (is_rebuilt) file->count(chain.back().whole.size);
   }
 
   const JobContext& job_;
   PublicationRequest request_;
   PublicationBlobs blobs_{job_, request_.name.name};
   BaseRoom room_{job_.deps.core.inventory()};
-  Publication publication_;
+  VersionFinder finder_{job_, request_, blobs_};
+  PublishedVersion chosen_;
+  Publication& publication_ = chosen_.publication;
   PublicationBlobs::Manifest manifest_;
   std::string selection_;  ///< the manifest as a blob, if it is not the version's own
   std::vector<mirror::TreeBlob> files_;

@@ -52,10 +52,23 @@ asio::awaitable<ops::ApiResponse> run_upload(ContentJobs* jobs, mirror::HttpExch
   Upload upload{request->parameter("public") == "true", keep,
                 request->parameter("can_hash") == "true"};
   upload.read = [exchange](MutableByteView buffer) { return read_upload(exchange, buffer); };
+  unsigned long long ttl_ms = 0;
+  if (!mirror::parse_decimal(request->parameter("ttl_ms").value_or("0"), ttl_ms) ||
+      ttl_ms > INT64_MAX / 2)
+    co_return ops::api_error(400, "NOT_BEGUN", "the parameter 'ttl_ms' must be a number");
+  upload.ttl_ms = ttl_ms;
+  std::uint64_t transfer_bytes = 0;
+  upload.on_transfer_bytes = [&transfer_bytes](std::uint64_t bytes) { transfer_bytes = bytes; };
   const JobStart job = jobs->publish(command, std::move(upload), gate.callback());
   if (!job.progress) co_return ops::api_error(400, "NOT_BEGUN", job.refusal);
   const auto result = co_await gate.wait(content::no_deadline);
-  if (result && *result) co_return ops::api_json(publication_json(**result));
+  if (result && *result) {
+    nlohmann::ordered_json json = publication_json(**result);
+    json["transfer_bytes"] = transfer_bytes;
+    if (const std::string warning = job.progress->at(steady_now()).warning; !warning.empty())
+      json["warning"] = warning;
+    co_return ops::api_json(json);
+  }
   const std::string problem = job.progress->at(steady_now()).problem;
   if (problem == Upload::needs_digests_problem)
     co_return ops::api_error(428, "DIGESTS_NEEDED", problem);

@@ -1,5 +1,6 @@
 // `waggle publish`: the job's one file is the caller's stream, which is stored as it arrives. The
 // name moves only after the last byte.
+#include "base/io/users_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/publications/base_room.hpp"
 #include "control/publications/bundler.hpp"
@@ -8,9 +9,11 @@
 #include "control/publications/draft.hpp"
 #include "control/publications/local_versions.hpp"
 #include "control/publications/publication_job_driver.hpp"
+#include "control/publications/publication_names_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 
 namespace waggle::node {
 
@@ -28,17 +31,19 @@ class UploadSource final : public JobSource {
       : job_(job),
         request_(std::move(request)),
         upload_(std::move(upload)),
-        publication_{.owner = request_.command.caller.uid, .is_public = upload_.is_public} {}
+        next_{.publication = {.is_public = upload_.is_public},
+              .keep = upload_.keep,
+              .publisher = job.deps.core.distributor().self()} {}
 
   JobStep resolve(JobVersion* version) override {
     beat();
     JobOutcome outcome = co_await blobs_.wait_until_ready();
-    if (!outcome) outcome = follow_newest();
+    if (!outcome) outcome = co_await check_name();
     if (!outcome) outcome = co_await blobs_.set_publication(publication_);
     if (!outcome) outcome = co_await read_outline();
     if (outcome) co_return outcome;
     job_.core.add(manifest_.bytes());
-    draft_.set_size(manifest_.bytes());
+    draft_.set_size(manifest_.bytes(), job_.deps.names.has_old_members());
     co_await find_previous();
     version->outline.pin.name = request_.name.name;
     version->replaced = outdated_by(Digest());
@@ -91,9 +96,13 @@ class UploadSource final : public JobSource {
     if (!fits) co_return long_manifest_problem;
     if (auto trouble = co_await blobs_.store(as_bytes(text), &publication_.manifest))
       co_return trouble;
-    if (auto trouble = follow_newest()) co_return trouble;
+    next_.version = digest.to_string();
+    next_.bytes = manifest_.bytes();
+    if (auto trouble = co_await take_name()) co_return trouble;
     Snapshot made =
         publication_.snapshot(request_.name.name, digest, manifest_, publication_.manifest);
+    made.pins_end_ms = next_.pins_end_ms;
+    made.follows_keep = true;
     for (const mirror::TreeBlob& blob : manifest_.blobs) {
       if (blob.delta.size > 0 && job_.deps.is_here(blob.delta.digest))
         made.parts.push_back({"", blob.delta.size, blob.delta.digest});
@@ -106,7 +115,16 @@ class UploadSource final : public JobSource {
     co_return std::nullopt;
   }
 
+  // The members know the blobs by now, so none of them takes the version for lost.
+  boost::asio::awaitable<void> finished() override {
+    job_.deps.names.change(names_.history(request_.name).record(next_));
+    const bool is_written = co_await job_.deps.names.written();
+    if (!is_written) job_.progress.warn("its record is not on the disk yet; see `waggle doctor`");
+    upload_.on_transfer_bytes(manifest_.bytes_beyond(previous_.get()) + publication_.manifest.size);
+  }
+
   void ended() override {
+    lock_.reset();
     // After a failure to write the pins, the version is announced nevertheless.
     const bool is_listed = snapshot_ && job_.deps.snapshots.find(snapshot_->id()) == snapshot_;
     draft_.end(is_listed ? std::optional(publication_) : std::nullopt);
@@ -130,12 +148,51 @@ class UploadSource final : public JobSource {
     });
   }
 
-  JobOutcome follow_newest() {
-    const Publication newest =
-        Publication::find(job_.deps.lookups, request_.name).value_or(publication_);
-    publication_.sequence = std::max(unix_now_ms(), newest.sequence + 1);
+  JobOutcome admit() {
     return trouble_if(
-        newest.owner == publication_.owner ? "" : newest.refusal() + "; choose another one");
+        names_.history(request_.name)
+            .admit(next_, request_.command.caller, prefix_owner_, job_.deps.names.agreed_ms()));
+  }
+
+  /// Refuses before the first file is read.
+  JobStep check_name() {
+    NameTable& table = job_.deps.names;
+    const std::function<bool()> look_up = [this] {
+      return (prefix_owner_ = uid_of(request_.name.user_part())).has_value();
+    };
+    co_await blobs_.on_worker(look_up);
+    if (const auto user = request_.command.caller.user(); user && admit()) {
+      table.change(PublicationHistory::expired_of(table.records(), *user, table.agreed_ms(),
+                                                  names_.is_held()));
+      co_await table.written();
+    }
+    co_return admit();
+  }
+
+  JobStep take_name() {
+    NameTable& table = job_.deps.names;
+    // Another user may be taking a free name on another node.
+    if (!names_.history(request_.name).owner()) {
+      lock_ = table.lock(request_.name.name, [this] {
+        is_locked_ = true;
+        job_.deps.core.waits().notify();
+      });
+      const auto is_locked = [this] { return is_locked_; };
+      co_await job_.blobs.until(is_locked);
+    }
+    const std::uint32_t owner = publication_.owner;
+    if (auto trouble = admit()) co_return trouble;
+    if (publication_.owner != owner)
+      co_return "the name's owner has changed meanwhile; publish again";
+    if (upload_.ttl_ms > 0) next_.pins_end_ms = table.agreed_ms() + upload_.ttl_ms;
+    if (owner != request_.command.caller.uid)
+      job_.progress.warn(publication_.refusal() + ", who can read and remove this version");
+    const auto earlier = names_.history(request_.name).versions();
+    if (!publication_.is_public && !earlier.empty() && earlier.front().publication.is_public)
+      job_.progress.warn(
+          "the previous version was public and this one is not, so other users and pods cannot "
+          "follow the name; add --public");
+    co_return std::nullopt;
   }
 
   /// The memory grows with what has arrived, and not with what the caller has announced.
@@ -190,6 +247,8 @@ class UploadSource final : public JobSource {
     for (const TreeEntry& entry : previous_->entries) {
       if (entry.size > 0 && entry.size <= Bundler::small_bytes_max)
         bundles.insert(previous_->blobs[entry.blob].whole.digest);
+      if (entry.size > Bundler::small_bytes_max && job_.deps.is_here(entry.digest))
+        previous_large_.push_back(&entry);
     }
     for (const Digest& bundle : bundles) {
       job_.core.hold(bundle);
@@ -200,7 +259,7 @@ class UploadSource final : public JobSource {
 
   /// The previous version's file of the same path and size, if it is here. A single file may have
   /// changed its name, as step-100.pt does.
-  [[nodiscard]] const TreeEntry* base_of(const TreeEntry& entry) const {
+  [[nodiscard]] const TreeEntry* same_file_before(const TreeEntry& entry) const {
     if (!previous_ || entry.size == 0) return nullptr;
     const TreeEntry* base =
         previous_->entries.size() == 1 ? previous_->entries.data() : previous_->find(entry.path);
@@ -228,7 +287,7 @@ class UploadSource final : public JobSource {
     std::set<std::pair<std::uint64_t, Digest>> kept = protected_files();
     std::uint64_t twin_bytes_max = 0;  // a twin takes room only while it is written
     for (const TreeEntry& entry : manifest_.entries) {
-      const TreeEntry* base = base_of(entry);
+      const TreeEntry* base = same_file_before(entry);
       const bool has_digest = entry.digest != Digest();
       if (base == nullptr || (has_digest && entry.digest != base->digest) ||
           !job_.deps.core.inventory().holds().is_protected(
@@ -249,7 +308,12 @@ class UploadSource final : public JobSource {
 
   JobStep read_large(const FileFetch* file) {
     TreeEntry& entry = manifest_.entries[next_entry_++];
-    const TreeEntry* base = base_of(entry);
+    auto block = std::make_shared<Bytes>();
+    if (auto trouble =
+            co_await read(std::min<std::uint64_t>(delta_block_bytes, entry.size), block.get()))
+      co_return trouble;
+    const auto candidates = likely_bases(previous_large_, entry);
+    const TreeEntry* base = co_await find_base(&blobs_, candidates, &entry, *block);
     // The delta takes up to half of the file's size.
     if (base != nullptr &&
         !BaseRoom(job_.deps.core.inventory())
@@ -257,15 +321,16 @@ class UploadSource final : public JobSource {
       base = nullptr;
     const auto held = base != nullptr ? blobs_.hold_briefly(base->digest) : nullptr;
     cache::BlobHandle base_file;
-    if (base != nullptr) base_file = co_await blobs_.open(base->digest, base->size);
-    FileIntake intake(blobs_, base_file, base == nullptr ? Digest() : base->digest);
-    for (std::uint64_t at = 0; at < entry.size; at += delta_block_bytes) {
-      const auto block = std::make_shared<Bytes>();
-      if (auto trouble = co_await read(std::min<std::uint64_t>(delta_block_bytes, entry.size - at),
-                                       block.get()))
-        co_return trouble;
+    if (base != nullptr) base_file = co_await blobs_.open(base->digest);
+    if (base_file && base_file->size() != base->size) base_file = nullptr;
+    FileIntake intake(blobs_, entry.size, base_file, base == nullptr ? Digest() : base->digest);
+    for (std::uint64_t left = entry.size; left > 0;) {
       if (auto trouble = co_await intake.add(block)) co_return trouble;
       file->count(block->size());
+      left -= std::exchange(block, std::make_shared<Bytes>())->size();
+      if (auto trouble =
+              co_await read(std::min<std::uint64_t>(delta_block_bytes, left), block.get()))
+        co_return trouble;
     }
     mirror::TreeBlob blob;
     if (auto trouble = co_await intake.finish(&blob)) co_return trouble;
@@ -311,7 +376,12 @@ class UploadSource final : public JobSource {
   const JobContext& job_;
   PublicationRequest request_;
   Upload upload_;
-  Publication publication_;
+  PublishedVersion next_;
+  Publication& publication_ = next_.publication;
+  PublicationNames names_{job_.deps};
+  std::optional<std::uint32_t> prefix_owner_;
+  content::ObjectTable::Lock lock_;
+  bool is_locked_ = false;
   PublicationBlobs blobs_{job_, request_.name.name};
   Draft draft_{job_.deps.lookups, request_.command.draft};
   boost::asio::steady_timer beat_timer_{job_.deps.executor};
@@ -319,6 +389,7 @@ class UploadSource final : public JobSource {
   std::size_t next_entry_ = 0;
   Bundler bundler_{manifest_};
   PublicationBlobs::Manifest previous_;
+  std::vector<const TreeEntry*> previous_large_;
   std::uint64_t previous_seconds_ = 0;  ///< when it was published
   SnapshotPtr snapshot_;
 };

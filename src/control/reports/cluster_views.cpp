@@ -105,7 +105,8 @@ ViewJson cluster_view(const ClusterAnswers& answers) {
 }
 
 ViewJson names_view(const ClusterAnswers& answers,
-                    const std::function<bool(const NameRow&)>& is_shown) {
+                    const std::function<bool(const NameRow&)>& is_shown,
+                    const std::vector<NameRow>& without_holders) {
   JoinedRows rows;
   std::vector<std::pair<const std::string*, const NameRow*>> loose;
   for (const ClusterAnswers::Node& node : answers.nodes) {
@@ -124,6 +125,9 @@ ViewJson names_view(const ClusterAnswers& answers,
     }
   }
   for (const auto& [node, row] : loose) add_loose_row(rows, *node, *row);
+  for (const NameRow& row : without_holders) {
+    if (is_shown(row)) rows.try_emplace({row.name, row.version, ""}, JoinedRow{row, {}, {}});
+  }
   ViewJson content = ViewJson::array();
   for (auto& [key, joined] : rows) {
     const NameRow& row = joined.row;

@@ -28,7 +28,8 @@ struct ClusterAnswers {
 /// Totals, and one row for each node.
 [[nodiscard]] nlohmann::ordered_json cluster_view(const ClusterAnswers& answers);
 /// One row for each snapshot that `is_shown` accepts.
-[[nodiscard]] nlohmann::ordered_json names_view(
-    const ClusterAnswers& answers, const std::function<bool(const NameRow&)>& is_shown);
+[[nodiscard]] nlohmann::ordered_json names_view(const ClusterAnswers& answers,
+                                                const std::function<bool(const NameRow&)>& is_shown,
+                                                const std::vector<NameRow>& without_holders = {});
 
 }  // namespace waggle::node

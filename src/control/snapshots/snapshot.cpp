@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "base/msg.hpp"
+#include "base/text.hpp"
 #include "content/shared_lookups.hpp"
 #include "mirror/publications/publication_name.hpp"
 
@@ -17,6 +18,9 @@ constexpr std::string_view snapshot_file_header = "waggle-snapshot-1\n";
 constexpr std::string_view mount_file_header = "waggle-mount-1\n";
 /// Only for a mount of several snapshots or of a user, so that release 0.3.0 can read all others.
 constexpr std::string_view joint_mount_file_header = "waggle-mount-2\n";
+
+/// The terms of a pin are stored as a last part of no bytes, which 0.4.0 ignores.
+constexpr const char* pin_terms_path = "/pin";
 
 std::string checked_file(std::string_view header, const MsgWriter& body) {
   Bytes checksum;
@@ -100,7 +104,14 @@ std::string Snapshot::encode() const {
   out.array(10).str(pin.name).bin(pin.root.to_wire()).str(version).str(selection).str(scope);
   out.uint(bytes).uint(created_ms);
   write_entries(out, files);
-  write_entries(out, parts);
+  if (pins_end_ms == 0 && !follows_keep) {
+    write_entries(out, parts);
+  } else {
+    std::vector<SnapshotEntry> all = parts;
+    all.push_back(
+        {pin_terms_path, 0, Digest(), std::to_string(pins_end_ms) + (follows_keep ? " keep" : "")});
+    write_entries(out, all);
+  }
   out.array(3 * names.size());
   for (const auto& [name, blob] : names) out.str(name).bin(blob.digest.to_wire()).uint(blob.size);
   return checked_file(snapshot_file_header, out);
@@ -118,6 +129,14 @@ std::optional<Snapshot> Snapshot::decode(std::string_view file) {
   snapshot.created_ms = in.uint();
   snapshot.files = read_entries(in);
   snapshot.parts = read_entries(in);
+  if (!snapshot.parts.empty() && snapshot.parts.back().path == pin_terms_path &&
+      snapshot.parts.back().size == 0) {
+    std::string_view terms = snapshot.parts.back().etag;
+    if (unsigned long long end = 0; mirror::parse_decimal(mirror::take_until(terms, ' '), end))
+      snapshot.pins_end_ms = end;
+    snapshot.follows_keep = mirror::take_until(terms, ' ') == "keep";
+    snapshot.parts.pop_back();
+  }
   MsgReader list = in.array();
   while (list.ok() && list.remaining() > 0) {
     const std::string name(list.str());

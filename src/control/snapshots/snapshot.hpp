@@ -40,6 +40,9 @@ struct Snapshot {
   std::vector<SnapshotEntry> parts{};
   /// Shared names by which other nodes find its metadata.
   std::map<std::string, content::NamedBlob, std::less<>> names{};
+  // Of a publication's pin on this node.
+  std::uint64_t pins_end_ms = 0;  ///< 0: never
+  bool follows_keep = false;      ///< `publish` has made it, so newer versions on any node end it
   bool operator==(const Snapshot&) const = default;
 
   /// 32 hex digits. A snapshot replaces the one with the same id.

@@ -11,6 +11,7 @@
 #include "control/jobs/content_jobs_driver.hpp"
 #include "control/publications/publication.hpp"
 #include "mirror/content_name.hpp"
+#include "node/core_loop_driver.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -48,9 +49,34 @@ MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_pat
                     {"files", files},
                     {"damaged_files", volume.lost.size()}};
   if (!with.empty()) json["with"] = with;
+  if (shows_path && volume.record.user) json["user"] = *volume.record.user;
   if (shows_path)
     json.update({{"volume", id}, {"path", mounts.tree_of(id)}, {"site", volume.site}});
   return json;
+}
+
+/// Adds what the records say to the rows of publications, and puts each name's newest version
+/// first.
+void add_histories(MountJson& rows, const PublicationNames& names) {
+  for (MountJson& row : rows) {
+    const mirror::PublicationName name{row.value("name", ""), row.value("version", "")};
+    if (!name.name.starts_with(mirror::PublicationName::scheme) || name.version.empty()) continue;
+    const PublicationHistory history = names.history(name);
+    const auto versions = history.versions(name.version);
+    if (versions.empty()) continue;
+    const Publication& publication = versions.front().publication;
+    row.update({{"published_ms", publication.sequence},
+                {"owner", publication.owner},
+                {"public", publication.is_public},
+                {"newest", publication == history.versions().front().publication}});
+    if (versions.front().pins_end_ms > 0) row["pins_end_ms"] = versions.front().pins_end_ms;
+  }
+  const auto order = [](const MountJson& row) {
+    return std::pair(row.value("name", ""), ~row.value("published_ms", std::uint64_t{0}));
+  };
+  std::stable_sort(rows.begin(), rows.end(), [&order](const MountJson& a, const MountJson& b) {
+    return order(a) < order(b);
+  });
 }
 
 asio::awaitable<void> respond_with(mirror::HttpExchange* exchange,
@@ -122,12 +148,28 @@ SnapshotRoutes::Answer SnapshotRoutes::show_reports(const ops::ApiRequest* reque
   if (!wants_rows) co_return ops::api_json(cluster_view(answers));
   const bool hides_secrets =
       request->access != ops::ApiRequest::Access::admin && deps_.config.ops.expose != "all";
-  co_return ops::api_json(names_view(answers, [&](const NameRow& row) {
+  const auto is_shown = [&](const NameRow& row) {
     const bool is_hidden = (hides_secrets && row.is_secret) || request->redact.hides_name(row.name);
     if (is_hidden && !deps_.jobs.may_read(request->caller, row.name, row.version)) return false;
     return !wanted || mirror::is_named_by(*wanted, row.name, row.version) ||
            (row.name.starts_with("s3://") && mirror::shown_name(*wanted).starts_with(row.name));
-  }));
+  };
+  const PublicationNames names = deps_.jobs.publications();
+  // Versions that no live node has.
+  std::vector<NameRow> recorded;
+  const auto* publication = wanted ? std::get_if<mirror::PublicationName>(&*wanted) : nullptr;
+  if (publication != nullptr && request->parameter("history") == "true") {
+    for (const PublishedVersion& one : names.history(*publication).versions()) {
+      if (one.is_recorded)
+        recorded.push_back({.name = publication->name,
+                            .version = one.version,
+                            .bytes = one.bytes,
+                            .is_secret = true});
+    }
+  }
+  MountJson view = names_view(answers, is_shown, recorded);
+  add_histories(view["content"], names);
+  co_return ops::api_json(view);
 }
 
 SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* request) {
@@ -148,7 +190,12 @@ SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* reques
   std::stable_sort(list.begin(), list.end(), [](const MountJson& a, const MountJson& b) {
     return a["directory"] < b["directory"];
   });
-  co_return ops::api_json({{"mounts", list}, {"volume_prefix", mounts.volume_prefix()}});
+  MountJson reply = {{"mounts", list}, {"volume_prefix", mounts.volume_prefix()}};
+  if (const auto user = request->caller.user())
+    reply["quota"] = {{"bytes", deps_.jobs.bytes_of_user(*user)},
+                      {"max_bytes", deps_.config.cache.max_user_bytes.resolve(
+                                        deps_.core.inventory().catalog().quota_bytes())}};
+  co_return ops::api_json(reply);
 }
 
 SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* request) {
@@ -205,6 +252,8 @@ SnapshotRoutes::Answer SnapshotRoutes::list_jobs(const ops::ApiRequest* request)
                     {"verb", verb_name(command.verb)},
                     {"name", command.shown_what()},
                     {"directory", command.mount.empty() ? command.to : command.mount}});
+    if (const auto user = command.caller.user(); user && request->may_act_for(user))
+      list.back()["user"] = *user;
     ops::add_progress(list.back(), job.progress->at(steady_now()));
   }
   co_return ops::api_json({{"jobs", list}});

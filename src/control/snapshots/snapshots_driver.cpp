@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
+#include "control/publications/local_versions.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/offline/stored_listings_driver.hpp"
 #include "mirror/oci/image.hpp"
@@ -30,14 +31,13 @@ ClusterLookups::Names tag_names_of(const cache::ImagePin& pin, const Inventory& 
   const auto size = inventory.size_here(pin.root);
   const auto image = size ? mirror::ImageName::parse(pin.name) : std::nullopt;
   if (!size || !image || image->is_by_digest()) return {};
-  return {{mirror::pinned_name_of(image->to_string()), {pin.root, *size, ""}}};
+  return {{mirror::cluster_name_of(image->to_string()), {pin.root, *size, ""}}};
 }
 
 }  // namespace
 
 Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
-                     const Inventory& inventory, const cache::PinTable& pins,
-                     ClusterLookups& lookups)
+                     Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups)
     : disk_(strand_of(disk)),
       directory_(std::move(directory)),
       inventory_(inventory),
@@ -73,6 +73,7 @@ void Snapshots::add(const SnapshotPtr& snapshot) {
   const bool was_listed = std::exchange(snapshots_[id], snapshot) == snapshot;
   incomplete_.erase(id);
   share_names();
+  if (Publication::of(*snapshot)) mark_superseded();
   post_task(disk_, [snapshot, was_listed, path = directory_ + "/" + id] {
     if (was_listed && ::access(path.c_str(), F_OK) == 0) return;
     make_parent_directory(path);
@@ -116,16 +117,32 @@ void Snapshots::upkeep(const std::set<std::string>& mounted) {
       remove(id);
   }
   share_names();
+  mark_superseded();
+}
+
+void Snapshots::mark_superseded() {
+  // The rest of a version stays superseded when its first eviction has ended its snapshot.
+  std::set<Digest> rest = inventory_.superseded();
+  std::erase_if(rest, [&](const Digest& blob) { return !inventory_.size_here(blob); });
+  inventory_.set_superseded(LocalVersions::superseded_blobs(
+      snapshots_, std::move(rest),
+      [this](const Snapshot& one) { return state_of(one).is_complete; }));
 }
 
 void Snapshots::share_names() {
   ClusterLookups::Names names;
-  ClusterLookups::Pins pinned;
+  using Reason = content::HeldVersion::Reason;
+  ClusterLookups::Versions versions;
+  std::map<cache::ImagePin, std::uint64_t> image_times;
   std::set<std::string> refusals;  // a listing must not outlast the refusal that closes it
   for (const SnapshotPtr& snapshot : by_age()) {
-    if (snapshot->names.empty()) continue;
     const std::string id = snapshot->id();
     if (incomplete_.contains(id)) continue;
+    for (const auto& [name, root] : tag_names_of(snapshot->pin, inventory_)) {
+      image_times[snapshot->pin] = snapshot->created_ms;
+      if (!pins_.holds(snapshot->pin, root.digest))
+        versions.insert({name, {root, snapshot->created_ms}});
+    }
     for (const auto& [name, blob] : snapshot->names) {
       if (!inventory_.size_here(blob.digest)) continue;
       content::NamedBlob& shared = names[name];
@@ -134,23 +151,30 @@ void Snapshots::share_names() {
       if (is_ordered) continue;
       refusals.insert(mirror::StoredListings::refusal_name_for(name));
       const bool is_pinned = pins_.holds(snapshot->pin, blob.digest);
-      if (is_pinned && has_last_pin(name, *snapshot))
-        names[mirror::StoredListings::last_pin_name(name)] = blob;
-      if (is_pinned || mounted_.contains(id))
-        pinned[name] = {{blob.digest, blob.size, ""}, snapshot->created_ms};
+      const bool can_move = has_last_pin(name, *snapshot);
+      Reason reason = mounted_.contains(id) ? Reason::mounted : Reason::cached;
+      if (is_pinned) reason = Reason::pinned;
+      if (is_pinned && can_move) names[ClusterLookups::last_pin_name(name)] = blob;
+      if (can_move || reason != Reason::cached)
+        versions.insert({name, {{blob.digest, blob.size, ""}, snapshot->created_ms, reason}});
     }
   }
-  for (const auto& [pin, blobs] : pins_.images()) names.merge(tag_names_of(pin, inventory_));
-  lookups_.hold(std::move(names), std::move(pinned), refusals);
+  for (const auto& [pin, blobs] : pins_.images()) {
+    for (const auto& [name, root] : tag_names_of(pin, inventory_)) {
+      versions.insert({name, {root, image_times[pin], Reason::pinned}});
+      names[ClusterLookups::last_pin_name(name)] = root;
+    }
+  }
+  lookups_.hold(std::move(names), versions, refusals);
 }
 
 void Snapshots::note_pinned(const Snapshot& snapshot) {
   ClusterLookups::Names names = tag_names_of(snapshot.pin, inventory_);
   for (const auto& [name, listing] : snapshot.names) {
-    if (has_last_pin(name, snapshot)) names[mirror::StoredListings::last_pin_name(name)] = listing;
+    if (has_last_pin(name, snapshot)) names[name] = listing;
   }
-  for (const auto& [name, blob] : names) lookups_.keep(name, blob, ClusterLookups::Reach::cluster);
-  share_names();
+  share_names();  // first, because it leaves the records alone while one is being written
+  for (const auto& [name, blob] : names) lookups_.pin(name, blob);
 }
 
 void Snapshots::note_mounted(const std::string& id) {
@@ -170,9 +194,7 @@ SnapshotPtr Snapshots::newest(const std::function<bool(const Snapshot&)>& matche
   return best;
 }
 
-std::optional<Digest> Snapshots::offline_root(const std::string& image, bool prefers_pin) const {
-  const auto pinned = prefers_pin ? lookups_.last(mirror::pinned_name_of(image)) : std::nullopt;
-  if (pinned && pinned->size > 0) return pinned->digest;
+std::optional<Digest> Snapshots::newest_root(const std::string& image) const {
   const SnapshotPtr stored = newest([&](const Snapshot& other) { return other.pin.name == image; });
   const auto digest = Digest::parse(stored ? stored->version : "");
   return digest ? std::optional(*digest) : std::nullopt;

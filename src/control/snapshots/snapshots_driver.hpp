@@ -35,8 +35,8 @@ class Snapshots {
 
   /// @param disk  runs the file operations  @param inventory, pins, lookups  must outlive the
   /// object
-  Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
-            const Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups);
+  Snapshots(const boost::asio::any_io_executor& disk, std::string directory, Inventory& inventory,
+            const cache::PinTable& pins, ClusterLookups& lookups);
 
   /// Blocks.
   void load();
@@ -64,20 +64,23 @@ class Snapshots {
   [[nodiscard]] SnapshotPtr find(const std::string& id) const;
   /// The one that was made last among those that match; null if there is none.
   [[nodiscard]] SnapshotPtr newest(const std::function<bool(const Snapshot&)>& matches) const;
-  /// The manifest that stands for an image's tag without its registry: that of this node's newest
-  /// snapshot, unless the cluster's pin is preferred and there is one.
-  [[nodiscard]] std::optional<Digest> offline_root(const std::string& image,
-                                                   bool prefers_pin) const;
+  /// The manifest of this node's newest snapshot of an image.
+  [[nodiscard]] std::optional<Digest> newest_root(const std::string& image) const;
+  /// As of the last upkeep, or when it was added.
+  [[nodiscard]] bool was_complete(const Snapshot& snapshot) const {
+    return !incomplete_.contains(snapshot.id());
+  }
   /// Costs O(its blobs).
   [[nodiscard]] State state_of(const Snapshot& snapshot) const;
 
  private:
+  void mark_superseded();
   /// Oldest first.
   [[nodiscard]] std::vector<SnapshotPtr> by_age() const;
 
   boost::asio::any_io_executor disk_;
   std::string directory_;
-  const Inventory& inventory_;
+  Inventory& inventory_;
   const cache::PinTable& pins_;
   ClusterLookups& lookups_;
   std::map<std::string, SnapshotPtr> snapshots_;

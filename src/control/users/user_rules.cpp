@@ -12,9 +12,10 @@ std::string user_problem(const ops::NodeCommand& command, const Config& config) 
   if (command.caller.uid == ops::LocalCaller::unknown)
     return std::string(ops::LocalCaller::unknown_problem);
   const Verb verb = command.verb;
-  if (!command.nodes.empty() || !command.draft.empty())
-    return "only an operator can command other nodes; run the command on each node, as with srun";
   const bool removes = verb == Verb::rm || verb == Verb::unpin;
+  if ((!command.nodes.empty() && !removes && !command.is_copy) || !command.draft.empty())
+    return "only an operator can command other nodes; run the command on each node, as with srun, "
+           "or publish with --copies";
   if (removes && !mirror::PublicationName::is_meant(command.what))
     return "users can " + verb_name(verb) + " only their own publications";
   if (!removes && verb != Verb::warm && verb != Verb::mount && verb != Verb::publish &&
@@ -22,15 +23,17 @@ std::string user_problem(const ops::NodeCommand& command, const Config& config) 
     return "only an operator can " + verb_name(verb);
   ops::NodeCommand allowed{.verb = verb,
                            .what = command.what,
-                           .pin = verb == Verb::publish,
+                           .pin = verb == Verb::publish || command.is_copy,
                            .include = command.include,
                            .exclude = command.exclude,
+                           .nodes = command.nodes,
                            .mount = verb == Verb::mount ? command.mount : "",
                            .layout = command.layout,
                            .replace = command.replace,
                            .offline = command.offline,
                            .with = command.with,
                            .site = command.site,
+                           .is_copy = command.is_copy,
                            .caller = command.caller};
   if (allowed != command)
     return "only an operator can use --pin, --to, --from and --mount; use `waggle mount` or "
@@ -111,8 +114,18 @@ std::string UserUsage::problem(std::uint64_t more_bytes, std::uint64_t bytes_max
     return "a user has the limit of 256 mounts on a node; see `waggle mount`";
   if (bytes_ + more_bytes <= bytes_max) return {};
   return "your mounts and publications on this node would take " +
-         format_bytes(bytes_ + more_bytes) + ", and your quota (cache.max_user_bytes) is " +
-         format_bytes(bytes_max) + "; use `waggle umount` or `waggle rm`";
+         format_bytes(bytes_ + more_bytes - bytes_max) +
+         " more than your quota (cache.max_user_bytes) of " + format_bytes(bytes_max) +
+         "; use `waggle umount` or `waggle rm`";
+}
+
+std::string UserUsage::common_problem(std::uint64_t more_bytes, std::uint64_t user_bytes_max,
+                                      std::uint64_t cache_bytes) const {
+  const std::uint64_t bytes_max = std::max(user_bytes_max, cache_bytes / 4 * 3);
+  if (bytes_ + more_bytes <= bytes_max) return {};
+  return "the publications of all users may pin " + format_bytes(bytes_max) +
+         " on this node, and have " + format_bytes(bytes_) +
+         "; ask an operator to `waggle unpin` some, and publish with --ttl";
 }
 
 }  // namespace waggle::node

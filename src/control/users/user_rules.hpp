@@ -39,6 +39,10 @@ class UserUsage {
   void add_jobs(const JobTable& jobs, JobId own);
   /// Empty if `more_bytes` fit.
   [[nodiscard]] std::string problem(std::uint64_t more_bytes, std::uint64_t bytes_max) const;
+  /// The same for the pins of all users together, which leave a quarter of the cache to others.
+  [[nodiscard]] std::string common_problem(std::uint64_t more_bytes, std::uint64_t user_bytes_max,
+                                           std::uint64_t cache_bytes) const;
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
   std::uint32_t uid_;

@@ -404,7 +404,8 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   // A listing may have arrived, or a newer commit may have been lost, while the Hub was asked.
   const auto stored = co_await from_listing(route, caller, "");
   if (stored) co_return *stored;
-  const auto known = fallback();
+  auto known = fallback();
+  if (!known && route.kind == HubRoute::Kind::file) known = co_await known_absence(route, caller);
   if (!known) co_return answer;
   warn_stale(route, answer ? "rate limited" : answer.error().message());
   co_return HubAnswer{*known, nullptr, content::Source::local, true};
@@ -523,31 +524,56 @@ asio::awaitable<bool> HubClient::has_newer_commit(HubRoute route, HubCaller call
 
 asio::awaitable<bool> HubClient::has_snapshot(HubRoute info, HubCaller caller,
                                               std::shared_ptr<const StoredListing> listing) {
-  const auto available = [&](const HubRoute& route) {
-    const auto known = last_known(route, caller);
-    return known && known->digest && store_.is_available(*known->digest) ? known : std::nullopt;
-  };
-  if (!available(info)) co_return false;
-  const BlobOwner owner = owner_of(info, caller);
-  const ModelReference model{info.type, info.repository, {}, {}};
+  if (!available_document(info, caller)) co_return false;
+  const auto tree = co_await cached_tree(info, caller);
+  co_return tree&& std::ranges::all_of(tree->entries, [&](const auto& entry) {
+    return entry.second.is_directory || listing->entries.contains(entry.first) ||
+           has_file(info, entry.first, caller);
+  });
+}
+
+std::optional<HubRecord> HubClient::available_document(const HubRoute& route,
+                                                       const HubCaller& caller) const {
+  const auto known = last_known(route, caller);
+  return known && known->digest && store_.is_available(*known->digest) ? known : std::nullopt;
+}
+
+asio::awaitable<std::optional<HubRecord>> HubClient::known_absence(HubRoute file,
+                                                                   HubCaller caller) {
+  if (!is_commit(file.revision)) {
+    const auto head = kept(branch_name(endpoint_, file, caller.scope()));
+    if (!head) co_return std::nullopt;
+    file = file.at(head->commit);
+  }
+  const auto tree = co_await cached_tree(file, caller);
+  if (!tree || tree->entries.empty() || tree->entries.contains(file.path)) co_return std::nullopt;
+  HubRecord absent;
+  absent.status = 404;
+  absent.commit = file.revision;
+  absent.error_code = "EntryNotFound";
+  co_return absent;
+}
+
+asio::awaitable<std::optional<StoredListing>> HubClient::cached_tree(HubRoute at,
+                                                                     HubCaller caller) {
+  const BlobOwner owner = owner_of(at, caller);
+  const ModelReference model{at.type, at.repository, {}, {}};
   StoredListing tree;
-  for (HubRoute route = model.tree_route(info.revision);;) {
-    const auto known = route.kind == HubRoute::Kind::tree ? available(route) : std::nullopt;
-    if (!known) co_return false;
+  for (HubRoute route = model.tree_route(at.revision);;) {
+    const auto known =
+        route.kind == HubRoute::Kind::tree ? available_document(route, caller) : std::nullopt;
+    if (!known) co_return std::nullopt;
     Result<HubAnswer> answer = HubAnswer{*known, nullptr, content::Source::local};
     answer = co_await with_body(std::move(answer), owner);
-    if (!answer->body) co_return false;
+    if (!answer->body) co_return std::nullopt;
     const HubDocument page = HubDocument::from_blob(*answer->body);
     const std::size_t count_before = tree.entries.size();
     tree.add_page(page.json);
     if (page.next_page.empty()) break;
-    if (tree.entries.size() == count_before) co_return false;  // the pages form a loop
+    if (tree.entries.size() == count_before) co_return std::nullopt;  // the pages form a loop
     route = parse_hub_route("GET", page.next_page);
   }
-  co_return std::ranges::all_of(tree.entries, [&](const auto& entry) {
-    return entry.second.is_directory || listing->entries.contains(entry.first) ||
-           has_file(info, entry.first, caller);
-  });
+  co_return tree;
 }
 
 bool HubClient::has_file(const HubRoute& route, const std::string& path,

@@ -110,6 +110,13 @@ class HubClient {
   [[nodiscard]] bool has_stand_in(const HubRoute& route, const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
+  /// last_known(), if a node has its body.
+  [[nodiscard]] std::optional<HubRecord> available_document(const HubRoute& route,
+                                                            const HubCaller& caller) const;
+  /// The entries of the route's commit, from the pages that clients have fetched.
+  boost::asio::awaitable<std::optional<StoredListing>> cached_tree(HubRoute at, HubCaller caller);
+  /// A 404 if that tree lacks the file.
+  boost::asio::awaitable<std::optional<HubRecord>> known_absence(HubRoute file, HubCaller caller);
   /// True if the route's branch has moved, and the cluster has the listing's files at the new
   /// commit. A description leads clients to all files, so it also needs has_snapshot().
   boost::asio::awaitable<bool> has_newer_commit(HubRoute route, HubCaller caller,

@@ -352,12 +352,18 @@ class OciHandler::Answer final : private OciResponse {
   }
 
   content::Async<ResolvedTag> resolve_tag() {
-    return call<ResolvedTag>(first_byte_deadline(), [this](auto done) {
-      TagRequest tag{route().registry, route().repository, route().tag, attempt_.authorization};
-      tag.can_fall_back = client().fallback() == Fallback::certain;
-      tag.without_node_login = logs_in_for_client();
+    TagRequest tag{route().registry, route().repository, route().tag, attempt_.authorization};
+    tag.can_fall_back = client().fallback() == Fallback::certain;
+    tag.without_node_login = logs_in_for_client();
+    // A client that fell back would wait for the same registry, and get nothing if that is down.
+    const Duration extra = handler_.registries_.knows_tag(tag) ? tag_silence_max : Duration::zero();
+    const TimePoint began = steady_now();
+    const auto resolve = [this, &tag](auto done) {
       handler_.registries_.async_resolve_tag(tag, std::move(done));
-    });
+    };
+    auto resolved = co_await call<ResolvedTag>(first_byte_deadline() + extra, resolve);
+    extend_first_byte(std::min(extra, steady_now() - began));
+    co_return resolved;
   }
 
   asio::awaitable<Miss> serve_approved() {

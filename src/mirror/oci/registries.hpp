@@ -38,6 +38,9 @@ struct TagRequest {
   bool can_fall_back = false;       ///< likewise
 };
 
+/// A registry that is silent for this long about a known tag is down. containerd waits for 30 s.
+inline constexpr Duration tag_silence_max = std::chrono::seconds(20);
+
 struct ResolvedTag {
   Digest digest;
   std::uint64_t size = 0;
@@ -96,6 +99,8 @@ class Registries {
   [[nodiscard]] virtual std::shared_ptr<const content::Origin> origin_of(OciLocation location) = 0;
   virtual void async_resolve_tag(const TagRequest& request,
                                  content::Callback<ResolvedTag> done) = 0;
+  /// True if the cluster would answer for the tag once its lookup has failed.
+  [[nodiscard]] virtual bool knows_tag(const TagRequest& /*request*/) const { return false; }
   virtual void async_forward(const ForwardRequest& request,
                              content::Callback<ForwardResponse> done) = 0;
   /// Why some of this node's credentials could not be loaded; empty if all were.

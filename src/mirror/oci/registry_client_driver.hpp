@@ -31,6 +31,9 @@ class RegistryClient final : public Registries {
   void async_forward(const ForwardRequest& request,
                      content::Callback<ForwardResponse> done) override;
 
+  [[nodiscard]] bool knows_tag(const TagRequest& request) const override {
+    return !tags_.versions(request).empty();
+  }
   [[nodiscard]] TagResolver& tags() { return tags_; }
 
  private:

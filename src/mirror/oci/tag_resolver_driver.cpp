@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "http/error.hpp"
 #include "http/watchdog_driver.hpp"
+#include "mirror/oci/image_walk_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -34,6 +35,29 @@ std::string tag_text(const TagRequest& request) {
   return request.registry + "/" + request.repository + ":" + request.tag;
 }
 
+/// True if live nodes have all that a pull for this platform needs.
+asio::awaitable<bool> is_image_available(content::BlobStore* store, std::string name,
+                                         content::NamedBlob root) {
+  const BlobOwner owner{content::Protocol::oci, std::move(name)};
+  const auto is_available = [store](const ImageBlob& blob) {
+    const auto digest = Digest::parse(blob.digest);
+    return blob.is_optional || (digest && store->is_available(*digest));
+  };
+  std::vector<content::NamedBlob> manifests(1, root);
+  for (std::size_t i = 0; i < std::min(manifests.size(), ImageWalk::manifests_max); ++i) {
+    if (!store->is_available(manifests[i].digest) || manifests[i].size > limits::manifest_bytes_max)
+      co_return false;
+    const auto blob = co_await read_small_blob(store, owner, manifests[i], false);
+    const auto document = blob ? read_image_document(*blob->bytes, own_architecture) : std::nullopt;
+    if (!document || !std::ranges::all_of(document->blobs, is_available)) co_return false;
+    for (const ImageBlob& child : document->manifests) {
+      if (const auto digest = Digest::parse(child.digest))
+        manifests.push_back({*digest, child.size, ""});
+    }
+  }
+  co_return true;
+}
+
 /// Equal for requests that may share a lookup.
 std::string lookup_key(const TagRequest& request) {
   return tag_text(request) + (request.without_node_login ? " caller " : " node ") +
@@ -42,9 +66,11 @@ std::string lookup_key(const TagRequest& request) {
 
 }  // namespace
 
-std::string cluster_name_of(const TagRequest& request) { return "tag:" + tag_text(request); }
+std::string cluster_name_of(const TagRequest& request) {
+  return cluster_name_of(tag_text(request));
+}
 
-std::string pinned_name_of(const std::string& image) { return "pinned-tag:" + image; }
+std::string cluster_name_of(const std::string& image) { return "tag:" + image; }
 
 struct TagResolver::Lookup {
   void answer(const Result<ResolvedTag>& result) {
@@ -88,12 +114,15 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
     if (!*alive) return;
     if (silent_registries_.size() >= entries_max) silent_registries_.clear();
     silent_registries_[registry] = steady_now();
-    answer_during_outage(*lookup, MirrorError::timeout);
+    spawn(strand_, answer_during_outage(lookup, MirrorError::timeout));
   });
   silence.arm(patience_with(registry));
   UpstreamTarget target = tag_target(lookup->request);
   target.without_node_login = lookup->request.without_node_login;
-  target.can_fall_back = lookup->request.can_fall_back;
+  // Giving up early on a slow registry or name server would bring an old image back.
+  const bool is_known = !versions(lookup->request).empty();
+  target.can_fall_back = lookup->request.can_fall_back && !is_known;
+  if (is_known) target.silence_max = tag_silence_max + silent_wait;
   target.node_credentials_first = config_.node_credentials_first;
   // Only the registry can say whether it is down, and a pause may be about something else.
   target.ignores_pauses = target.keeps_limit_text = true;
@@ -104,8 +133,7 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   // One lost response must not bring an old image back.
   for (unsigned retry = 0; retry < outage_retries; ++retry) {
     if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
-    if (!known_or_pinned(lookup->request)) break;
-    if (steady_now() - lookup->began > retried_within) break;
+    if (!is_known || steady_now() - lookup->began > retried_within) break;
     const bool is_slow =
         result.error() == MirrorError::timeout || result.error() == MirrorError::resolve_failed;
     asio::steady_timer delay(strand_, is_slow ? slow_retry_delay : retry_delay);
@@ -117,21 +145,18 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   if (entry != running_.end() && entry->second == lookup) running_.erase(entry);
   if (result) note_observed(*lookup, *result);
   if (!result && is_outage(result.error())) {
-    answer_during_outage(*lookup, result.error());
+    co_await answer_during_outage(lookup, result.error());
   } else {
     silent_registries_.erase(registry);
   }
   lookup->answer(result);
 }
 
-// A slow registry is still right, so it gets most of the client's deadline; the rest is for reading
-// the manifest.
 Duration TagResolver::patience_with(const std::string& registry) const {
-  const Duration most = config_.first_byte * 3 / 4;
   const auto silent = silent_registries_.find(registry);
   const bool was_silent =
       silent != silent_registries_.end() && steady_now() - silent->second < silent_for;
-  return was_silent ? std::min(most, silent_wait) : most;
+  return was_silent ? silent_wait : tag_silence_max;
 }
 
 void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
@@ -145,16 +170,26 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   names_.publish(cluster_name_of(lookup.request), {tag.digest, tag.size, tag.media_type});
 }
 
-void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code why) {
-  const auto last = known_or_pinned(lookup.request);
-  if (!last || lookup.waiting.empty()) return;
+asio::awaitable<void> TagResolver::answer_during_outage(std::shared_ptr<Lookup> lookup,
+                                                        boost::system::error_code why) {
+  const auto alive = alive_;
+  const std::vector<content::HeldVersion> known = versions(lookup->request);
+  if (known.empty() || lookup->waiting.empty()) co_return;
+  const std::string tag = tag_text(lookup->request);
+  content::VersionChoice choice(known.size());
+  for (auto index = choice.next(); index && known.size() > 1; index = choice.next()) {
+    const bool is_whole = co_await is_image_available(config_.store, tag, known[*index].root);
+    if (!*alive) co_return;
+    choice.tell(is_whole ? content::Holding::whole : content::Holding::lacking);
+  }
+  const content::NamedBlob& root = known[choice.chosen()].root;
   const auto line = troubles_.note(
       steady_now(),
-      {lookup.request.registry, "the tag lookup failed, so the last known image is served",
-       tag_text(lookup.request) + " is " + last->digest.to_string() + ": " + why.message(),
+      {lookup->request.registry, "the tag lookup failed, so the last known image is served",
+       tag + " is " + root.digest.to_string() + ": " + why.message(),
        "if the tag has moved since, pull it again when the registry is back"});
   if (line) config_.warn(*line);
-  lookup.answer(*last);
+  lookup->answer(ResolvedTag{root.digest, root.size, root.media_type, content::Source::peer});
 }
 
 std::optional<ResolvedTag> TagResolver::known(const TagRequest& request) const {
@@ -163,11 +198,9 @@ std::optional<ResolvedTag> TagResolver::known(const TagRequest& request) const {
   return std::nullopt;
 }
 
-std::optional<ResolvedTag> TagResolver::known_or_pinned(const TagRequest& request) const {
-  if (auto observed = known(request)) return observed;
-  const auto pinned = names_.resolve(pinned_name_of(tag_text(request)));
-  if (!pinned || pinned->size == 0) return std::nullopt;  // a withdrawn name has no size
-  return ResolvedTag{pinned->digest, pinned->size, pinned->media_type, content::Source::peer};
+std::vector<content::HeldVersion> TagResolver::versions(const TagRequest& request) const {
+  const std::string name = cluster_name_of(request);
+  return content::in_order(config_.lookups->versions(name), names_.resolve(name));
 }
 
 std::map<Digest, std::set<std::string>> TagResolver::names() const {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include "content/name_service.hpp"
+#include "content/shared_lookups.hpp"
+#include "content/small_blobs_driver.hpp"
 #include "http/client/trouble_log.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "mirror/oci/registries.hpp"
@@ -22,9 +24,8 @@ namespace waggle::mirror {
 
 /// The tag's name in the NameService.
 [[nodiscard]] std::string cluster_name_of(const TagRequest& request);
-/// The name under which a node announces the image that it has pinned for a tag.
 /// @param image  "registry/repository:tag"
-[[nodiscard]] std::string pinned_name_of(const std::string& image);
+[[nodiscard]] std::string cluster_name_of(const std::string& image);
 
 /// The values of `mirror.tags`.
 enum class TagMode : std::uint8_t {
@@ -35,10 +36,12 @@ enum class TagMode : std::uint8_t {
 
 struct RegistryClientConfig {
   TagMode tags = TagMode::upstream;
-  Duration first_byte = std::chrono::seconds(8);  ///< how long a client waits for its answer
-  bool node_credentials_first = true;             ///< see UpstreamTarget
+  bool node_credentials_first = true;  ///< see UpstreamTarget
   /// Sees the head of each answer to a tag lookup or a forwarded request. Required.
   HeadObserver on_head;
+  /// Where the versions of a tag are found in an outage. Required.
+  const content::SharedLookups* lookups = nullptr;
+  content::BlobStore* store = nullptr;
   /// Writes a line to the log. Required.
   std::function<void(const std::string&)> warn;
 };
@@ -60,6 +63,8 @@ class TagResolver {
   ~TagResolver();
 
   void async_resolve(const TagRequest& request, content::Callback<ResolvedTag> done);
+  /// What may stand in for the tag, newest first.
+  [[nodiscard]] std::vector<content::HeldVersion> versions(const TagRequest& request) const;
   /// "registry/repository:tag" by digest, of this node's lookups and of containerd.
   [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
 
@@ -68,11 +73,10 @@ class TagResolver {
   boost::asio::awaitable<void> run(std::shared_ptr<Lookup> lookup);
   [[nodiscard]] Duration patience_with(const std::string& registry) const;
   void note_observed(const Lookup& lookup, const ResolvedTag& tag);
-  /// Answers the waiters with the known tag, if there is one.
-  void answer_during_outage(Lookup& lookup, boost::system::error_code why);
+  /// Answers the waiters by the content::VersionChoice. If no version is known, they go on waiting.
+  boost::asio::awaitable<void> answer_during_outage(std::shared_ptr<Lookup> lookup,
+                                                    boost::system::error_code why);
   [[nodiscard]] std::optional<ResolvedTag> known(const TagRequest& request) const;
-  /// The same, or else the image that a node has pinned, which outlasts a restart of all nodes.
-  [[nodiscard]] std::optional<ResolvedTag> known_or_pinned(const TagRequest& request) const;
 
   boost::asio::any_io_executor strand_;
   UpstreamDriver& upstream_;

@@ -21,6 +21,11 @@ struct PublicationName {
 
   [[nodiscard]] static bool is_meant(std::string_view typed);
   [[nodiscard]] static ModelResult<PublicationName> parse(std::string_view typed);
+  /// "alice" of waggle://alice/model; empty if the name has only one part.
+  [[nodiscard]] std::string user_part() const {
+    const std::size_t slash = name.find('/', scheme.size());
+    return slash == std::string::npos ? "" : name.substr(scheme.size(), slash - scheme.size());
+  }
   [[nodiscard]] std::string to_string() const {
     return version.empty() ? name : name + "@" + version;
   }

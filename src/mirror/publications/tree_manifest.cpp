@@ -59,6 +59,19 @@ std::uint64_t TreeManifest::bytes() const {
   return sum;
 }
 
+std::uint64_t TreeManifest::bytes_beyond(const TreeManifest* previous) const {
+  std::set<Digest> present;
+  if (previous != nullptr) {
+    for (const TreeBlob& blob : previous->blobs) present.insert(blob.whole.digest);
+  }
+  std::uint64_t sum = 0;
+  for (const TreeBlob& blob : blobs) {
+    if (!present.contains(blob.whole.digest))
+      sum += blob.delta.size > 0 && present.contains(blob.base) ? blob.delta.size : blob.whole.size;
+  }
+  return sum;
+}
+
 std::size_t TreeManifest::file_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(entries, &TreeEntry::is_file));
 }

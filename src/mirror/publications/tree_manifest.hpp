@@ -59,6 +59,8 @@ struct TreeManifest {
   /// Of paths, kinds, targets and bytes; not of times, nor of how the bytes are stored.
   [[nodiscard]] Digest version() const;
   [[nodiscard]] std::uint64_t bytes() const;
+  /// Of the blobs and deltas that a node with that version fetches. @param previous  may be null
+  [[nodiscard]] std::uint64_t bytes_beyond(const TreeManifest* previous) const;
   [[nodiscard]] std::size_t file_count() const;
   /// True if a mount cannot link the file to its blob, which has further bytes or another time.
   /// Python uses a .pyc file only if its source has the time that it had at compilation.

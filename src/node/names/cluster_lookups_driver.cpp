@@ -3,6 +3,8 @@
 
 #include "base/io/async_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/names/name_table_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
 #include <algorithm>
@@ -15,10 +17,19 @@ namespace asio = boost::asio;
 
 /// Such a name stands for a pin, and not for whoever happens to hold its blob.
 constexpr std::string_view pin_name_prefix = "pinned-";
+/// Of the slots for pinned or mounted versions, and of those for versions that are only cached.
+constexpr const char* kept_slots_prefix = "pinned:";
+constexpr const char* cached_slots_prefix = "cached:";
+
+using HeldReason = content::HeldVersion::Reason;
+
+std::string pause_name_of(const NodeId& node) { return "paused:" + node.to_string(); }
 
 ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& core,
-                               StateWriter& writer, const Settings& settings)
+                               NameTable& table, StateWriter& writer, const Settings& settings)
     : core_(core),
+      table_(table),
+      pins_(table.records(), core.distributor().self()),
       id_key_(IdKey::for_cluster(settings.cluster_name)),
       is_shared_(settings.is_shared),
       kept_(writer, settings.journal_path, limits::names_per_origin_max),
@@ -30,11 +41,16 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
     if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
     drain();
   });
+  core_.distributor().set_pause_test([this](const NodeId& node) {
+    return indexed(key_of(pause_name_of(node))).value_or(content::NamedBlob()).size > 0;
+  });
   spawn(executor, deliver_timeouts());
   if (!is_shared_) return;
   spawn(executor, announce_kept_names(&kept_));
   spawn(executor, announce_kept_names(&kept_segments_));
 }
+
+ClusterLookups::~ClusterLookups() { core_.distributor().set_pause_test({}); }
 
 // The file has only hashes of names, so a login is recognised by its value: a digest, no size, and
 // a domain at most. Another name of that shape does no harm, because it is never looked up there.
@@ -76,29 +92,91 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
   const auto known = names.all().find(kept.key);
   const bool is_new = known == names.all().end() || known->second.value != value;
-  if (is_new) names.insert(kept);
+  if (is_new && reach != Reach::index) names.insert(kept);
   const bool is_segment = &names == &kept_segments_;
   if (is_segment && segment_kept_ && (is_new || reach == Reach::cluster)) segment_kept_(kept.key);
   if (is_segment && !core_.inventory().announces_parts()) return;
-  if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
+  if (is_shared_ && reach != Reach::node && indexed(kept.key) != value) announce(kept);
 }
 
-void ClusterLookups::hold(Names names, Pins pins, const std::set<std::string>& flags) {
+void ClusterLookups::announce_pause() {
+  const std::string name = pause_name_of(core_.distributor().self());
+  const content::NamedBlob value{Digest(), core_.is_paused() ? 1U : 0U, ""};
+  if (indexed(key_of(name)).value_or(content::NamedBlob()).size != value.size)
+    keep(name, value, Reach::index);
+}
+
+// The index has the refusal too, for members of 0.4.0 and until the record is written.
+void ClusterLookups::set_refused(std::string_view name, bool refuses, bool is_lasting) {
+  SharedLookups::set_refused(name, refuses, is_lasting);
+  const NameRecords records = table_.records();
+  const std::string key = NameRecords::hashed(name);
+  if ((refuses && !is_lasting) ||
+      (table_.is_current() && records.contains(RecordKind::refusal, key) == refuses))
+    return;
+  if (refuses && records.count(RecordKind::refusal) >= NameRecords::refusals_max) {
+    if (!std::exchange(has_told_full_, true))
+      logger(LogModule::cache)
+          .warn("the cluster has the limit of {} refusals of the Hub; further ones can be evicted",
+                NameRecords::refusals_max);
+    return;
+  }
+  table_.change({{RecordKind::refusal, key, refuses ? std::optional(Bytes()) : std::nullopt}});
+}
+
+bool ClusterLookups::is_refused(std::string_view name) const {
+  const NameRecords records = table_.records();
+  return SharedLookups::is_refused(name) ||
+         (records.count(RecordKind::refusal) > 0 &&
+          records.contains(RecordKind::refusal, NameRecords::hashed(name)));
+}
+
+std::string ClusterLookups::last_pin_name(std::string_view name) {
+  return std::string(pin_name_prefix).append(name);
+}
+
+void ClusterLookups::pin(const std::string& name, const content::NamedBlob& root) {
+  keep(last_pin_name(name), root, Reach::cluster);
+  if (is_shared_ && root.size > 0 && !pins_.is_full())
+    table_.change({pins_.pin(name, root, table_.agreed_ms())});
+}
+
+void ClusterLookups::record_pins(const Versions& versions) {
+  if (!is_shared_ || !table_.is_current()) return;
+  Versions pinned = versions;
+  std::erase_if(pinned,
+                [](const auto& entry) { return entry.second.reason != HeldReason::pinned; });
+  table_.change(pins_.reconcile(
+      pinned, [this](const NodeId& node) { return core_.distributor().is_live(node); }));
+}
+
+void ClusterLookups::hold(Names names, const Versions& versions,
+                          const std::set<std::string>& flags) {
+  Slots slots;
+  for (const auto& [name, version] : versions) {
+    slots[(version.is_kept() ? kept_slots_prefix : cached_slots_prefix) + name] = {version.root,
+                                                                                   version.time_ms};
+  }
   for (const auto& [name, value] : std::exchange(held_, std::move(names))) {
     // Another holder of the blob still stands for the name.
     if (!held_.contains(name) && last(name) == value &&
         (name.starts_with(pin_name_prefix) || core_.distributor().holders_of(value.digest).empty()))
       keep(name, {}, Reach::cluster);
   }
-  for (const auto& [name, value] : std::exchange(pins_, std::move(pins))) {
-    if (!pins_.contains(name)) update_slot(name, std::nullopt);
+  for (const auto& [name, value] : std::exchange(slots_, std::move(slots))) {
+    if (!slots_.contains(name)) update_slot(name, std::nullopt);
   }
   if (!core_.is_ready()) return;
+  record_pins(versions);
   std::vector<std::uint64_t> keys;
   // First, so that no member knows a held name without the flag that restricts it.
   for (const std::string& name : flags) {
-    if (const auto value = last(name))
-      keep(name, *value, value->size > 0 ? Reach::cluster : Reach::node);
+    const auto value = last(name);
+    if (value) keep(name, *value, value->size > 0 ? Reach::cluster : Reach::node);
+    // A refusal that 0.4.0 has noted gets its record.
+    if (value && value->size > 0 && table_.is_current() &&
+        !table_.records().last_tombstone(RecordKind::refusal, NameRecords::hashed(name)))
+      set_refused(name, true, true);
     if (is_shared_) keys.push_back(key_of(name));
   }
   for (const auto& [name, value] : held_) {
@@ -106,7 +184,7 @@ void ClusterLookups::hold(Names names, Pins pins, const std::set<std::string>& f
     keep(name, current && outranks(name, *current, value) ? *current : value, Reach::cluster);
     if (is_shared_) keys.push_back(key_of(name));
   }
-  for (const auto& [name, value] : pins_) {
+  for (const auto& [name, value] : slots_) {
     if (const auto key = update_slot(name, value)) keys.push_back(*key);
   }
   core_.distributor().hold_names(core_.now(), std::move(keys));
@@ -117,17 +195,13 @@ std::optional<std::uint64_t> ClusterLookups::update_slot(std::string_view name,
                                                          const std::optional<PinnedValue>& own) {
   if (!is_shared_) return std::nullopt;
   const Distributor& distributor = core_.distributor();
-  const std::uint64_t first_key = first_slot_key(name);
+  const std::uint64_t first_key = key_of(name);
   const auto write = slots_at(first_key).update(
       distributor.self(), own, [&](const NodeId& node) { return distributor.is_live(node); });
   if (!write) return std::nullopt;
   const std::uint64_t key = first_key + write->slot;
   if (indexed(key) != write->record) announce({key, wall_ms(), write->record});
   return key;
-}
-
-std::uint64_t ClusterLookups::first_slot_key(std::string_view name) const {
-  return key_of("pinned:" + std::string(name));
 }
 
 PinSlots ClusterLookups::slots_at(std::uint64_t first_key) const {
@@ -137,10 +211,24 @@ PinSlots ClusterLookups::slots_at(std::uint64_t first_key) const {
   return PinSlots(records);
 }
 
-std::vector<content::NamedBlob> ClusterLookups::pinned(std::string_view name) const {
-  const auto own = pins_.find(name);
-  return slots_at(first_slot_key(name))
-      .values(own == pins_.end() ? std::nullopt : std::optional(own->second));
+std::vector<content::HeldVersion> ClusterLookups::versions(std::string_view name) const {
+  auto versions = is_shared_ ? pins_.of(name) : std::vector<content::HeldVersion>();
+  // A pin of 0.4.0 has no record, and counts as the last one while such a node is up.
+  const content::NamedBlob named = last(last_pin_name(name)).value_or(content::NamedBlob());
+  if (named.size > 0 &&
+      (versions.empty() || (std::ranges::count(versions, named, &content::HeldVersion::root) == 0 &&
+                            table_.has_old_members())))
+    versions.push_back({named, wall_ms(), HeldReason::pinned});
+  for (const auto& [prefix, reason] : {std::pair(kept_slots_prefix, HeldReason::mounted),
+                                       {cached_slots_prefix, HeldReason::cached}}) {
+    const std::string first = std::string(prefix).append(name);
+    const auto own = slots_.find(first);
+    for (const PinnedValue& value :
+         slots_at(key_of(first))
+             .values(own == slots_.end() ? std::nullopt : std::optional(own->second)))
+      versions.push_back({value.blob, value.created_ms, reason});
+  }
+  return content::in_order(std::move(versions));
 }
 
 bool ClusterLookups::outranks(std::string_view name, const content::NamedBlob& value,

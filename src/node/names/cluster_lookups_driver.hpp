@@ -7,6 +7,7 @@
 #include "node/names/kept_names_driver.hpp"
 #include "node/names/lookup_asker.hpp"
 #include "node/names/lookup_registrar.hpp"
+#include "node/names/pin_records.hpp"
 #include "node/names/pin_slots.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -21,6 +22,7 @@
 namespace waggle::node {
 
 class CoreLoop;
+class NameTable;
 
 /// All calls on the executor's thread.
 class ClusterLookups final : public content::SharedLookups {
@@ -35,9 +37,10 @@ class ClusterLookups final : public content::SharedLookups {
     bool is_shared = true;  ///< false: this node takes no answer from others, and gives none
   };
 
-  /// @param core  must outlive the object
-  ClusterLookups(const boost::asio::any_io_executor& executor, CoreLoop& core, StateWriter& writer,
-                 const Settings& settings);
+  /// @param core, table  must outlive the object
+  ClusterLookups(const boost::asio::any_io_executor& executor, CoreLoop& core, NameTable& table,
+                 StateWriter& writer, const Settings& settings);
+  ~ClusterLookups() override;
 
   void begin(std::string_view name, Duration wait_max, Turn turn) override;
   void finish(std::string_view name, const std::optional<content::SharedAnswer>& answer) override;
@@ -46,15 +49,23 @@ class ClusterLookups final : public content::SharedLookups {
   }
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
-  [[nodiscard]] std::vector<content::NamedBlob> pinned(std::string_view name) const override;
+  [[nodiscard]] std::vector<content::HeldVersion> versions(std::string_view name) const override;
+  void set_refused(std::string_view name, bool refuses, bool is_lasting) override;
+  [[nodiscard]] bool is_refused(std::string_view name) const override;
 
   using Names = std::map<std::string, content::NamedBlob, std::less<>>;
-  using Pins = std::map<std::string, PinnedValue, std::less<>>;
+  using Versions = PinRecords::Pins;
   /// These names stay known however many others are kept, until the next call. Each is announced
   /// unless the cluster has a value for it whose blob exists.
-  /// @param pins  this node's values for pinned(), on every node
+  /// @param versions  this node's share of versions(), oldest first
   /// @param flags  names that any node may set, with a size above 0; once set, they stay known too
-  void hold(Names names, Pins pins, const std::set<std::string>& flags);
+  void hold(Names names, const Versions& versions, const std::set<std::string>& flags);
+  /// The name in the index by which 0.4.0 finds the last pin.
+  [[nodiscard]] static std::string last_pin_name(std::string_view name);
+  /// Makes this the name's last pin.
+  void pin(const std::string& name, const content::NamedBlob& root);
+  /// Tells the members whether this node is paused, unless they know it.
+  void announce_pause();
 
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
   [[nodiscard]] const KeptNames& segments() const { return kept_segments_; }
@@ -62,11 +73,13 @@ class ClusterLookups final : public content::SharedLookups {
   void on_segment_kept(std::function<void(std::uint64_t)> kept) { segment_kept_ = std::move(kept); }
 
  private:
+  using Slots = std::map<std::string, PinnedValue, std::less<>>;
+
+  void record_pins(const Versions& versions);
   /// Copies the logins that release 0.4.0 has kept among the other names.
   void adopt_logins();
   [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
   [[nodiscard]] std::optional<content::NamedBlob> indexed(std::uint64_t key) const;
-  [[nodiscard]] std::uint64_t first_slot_key(std::string_view name) const;
   [[nodiscard]] PinSlots slots_at(std::uint64_t first_key) const;
   /// Announces or withdraws this node's pin of the name. @return the key of its slot, if any
   std::optional<std::uint64_t> update_slot(std::string_view name,
@@ -84,14 +97,17 @@ class ClusterLookups final : public content::SharedLookups {
   boost::asio::awaitable<void> announce_kept_names(const KeptNames* kept);
 
   CoreLoop& core_;
+  NameTable& table_;
+  PinRecords pins_;
   IdKey id_key_;
   bool is_shared_;
+  bool has_told_full_ = false;
   KeptNames kept_;
   KeptNames kept_segments_;
   KeptNames kept_logins_;
   std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
-  Pins pins_;
+  Slots slots_;  ///< by the name of the first slot
   ValidAnswers valid_;
   LookupRegistrar registrar_;
   LookupAsker asker_;

@@ -23,18 +23,19 @@ PinSlots::PinSlots(const Records& records) {
   }
 }
 
-std::vector<content::NamedBlob> PinSlots::values(const std::optional<PinnedValue>& own) const {
+std::vector<PinnedValue> PinSlots::values(const std::optional<PinnedValue>& own) const {
   std::vector<PinnedValue> all;
   for (const auto& slot : slots_) {
     if (slot) all.push_back(slot->value);
   }
   if (own) all.push_back(*own);
   std::ranges::stable_sort(all, std::greater(), &PinnedValue::created_ms);
-  std::vector<content::NamedBlob> blobs;
+  std::vector<PinnedValue> distinct;
   for (const PinnedValue& value : all) {
-    if (std::ranges::count(blobs, value.blob) == 0) blobs.push_back(value.blob);
+    if (std::ranges::count(distinct, value.blob, &PinnedValue::blob) == 0)
+      distinct.push_back(value);
   }
-  return blobs;
+  return distinct;
 }
 
 std::optional<PinSlots::Write> PinSlots::update(

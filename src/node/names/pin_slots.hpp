@@ -37,7 +37,7 @@ class PinSlots {
 
   /// Each once, the newest first. The value of a holder that is down counts, since other nodes may
   /// have pinned it too. @param own  this node's value, which may have no slot
-  [[nodiscard]] std::vector<content::NamedBlob> values(const std::optional<PinnedValue>& own) const;
+  [[nodiscard]] std::vector<PinnedValue> values(const std::optional<PinnedValue>& own) const;
   /// What this node's slot must hold; nullopt if it has none, and needs or finds none.
   /// @param own  nullopt: this node has no pin of the name
   [[nodiscard]] std::optional<Write> update(

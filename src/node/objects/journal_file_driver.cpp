@@ -6,17 +6,20 @@
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <utility>
 
 namespace waggle::node {
 
-JournalFile::JournalFile(cache::FileOps& ops, std::string data_dir)
+JournalFile::JournalFile(cache::FileOps& ops, std::string data_dir, const JournalFolder& folder)
     : ops_(ops),
       data_dir_(std::move(data_dir)),
-      directory_(data_dir_ + "/objects"),
+      directory_(data_dir_ + "/" + folder.name),
       path_(directory_ + "/journal"),
-      new_path_(path_ + ".new") {}
+      new_path_(path_ + ".new"),
+      folder_(folder) {}
 
 void JournalFile::load(const Reader& read) {
   const auto check = [this](const auto& result) {
@@ -24,7 +27,8 @@ void JournalFile::load(const Reader& read) {
       throw StartError(1, "cannot use " + path_ + ": " + result.error().message() +
                               "; check the disk and the file's permissions");
   };
-  if (const auto removed = ops_.unlink(data_dir_ + std::string(drained_name)))
+  if (const auto removed =
+          ops_.unlink(directory_ + std::string(drained_name.substr(drained_name.rfind('/')))))
     (void)ops_.sync_directory(directory_);
   auto file = cache::File::open(ops_, path_, cache::OpenMode::update);
   if (!file && file.error() == cache::CacheError::not_found) return;
@@ -41,7 +45,7 @@ void JournalFile::load(const Reader& read) {
   if (!summary)
     throw StartError(1, path_ +
                             " is not an object journal, or its header is damaged; move it away and "
-                            "restart, and this node copies the object table from other members");
+                            "restart, and this node copies the table from other members");
   if (summary->damaged_bytes > 0) {
     const bool is_kept =
         write_file_atomically(path_ + ".damaged", std::string(as_text(*bytes)), 0644).has_value();
@@ -111,9 +115,9 @@ Result<void> JournalFile::copy_journal() {
   return result ? replace_journal() : result;
 }
 
-Result<void> JournalFile::reserve(Output& output, std::uint64_t bytes) {
-  constexpr std::uint64_t step_bytes = 256 * limits::KiB;
-  const std::uint64_t wanted = bytes + reserve_bytes;
+Result<void> JournalFile::reserve(Output& output, std::uint64_t bytes) const {
+  const std::uint64_t step_bytes = folder_.reserve_bytes / 3;
+  const std::uint64_t wanted = bytes + folder_.reserve_bytes;
   if (output.size + wanted <= output.reserved_size) return {};
   const Result<void> result =
       output.file.ops().reserve(output.file.descriptor(), output.size, wanted + step_bytes);
@@ -160,6 +164,8 @@ Result<void> JournalFile::rewrite(const objects::JournalWrite& step) {
 Result<void> JournalFile::begin_new_file(ByteView header) {
   if (auto made = ops_.make_directory(data_dir_); !made) return made;
   if (auto made = ops_.make_directory(directory_); !made) return made;
+  if (folder_.is_private && ::chmod(directory_.c_str(), 0700) != 0)
+    return cache::CacheError::denied;
   auto file = cache::File::open(ops_, new_path_, cache::OpenMode::truncate);
   if (!file) return file.error();
   new_ = {*std::move(file), 0};

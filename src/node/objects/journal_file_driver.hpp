@@ -1,4 +1,4 @@
-// The object table's journal on disk: data_dir/objects/journal. It is created by the first write.
+// A replicated table's journal on disk: data_dir/FOLDER/journal. It is created by the first write.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -15,17 +15,22 @@
 
 namespace waggle::node {
 
+struct JournalFolder {
+  std::string name = "objects";
+  /// Allocated beyond the journal's end, for about 8,000 deletions while the disk is full.
+  std::uint64_t reserve_bytes = 768 * limits::KiB;
+  bool is_private = false;  ///< other users may not enter it
+};
+
 /// Blocking. One call at a time, from any thread.
 class JournalFile {
  public:
   /// In data_dir. It tells uninstallers that the node has handed its replicas over.
   static constexpr std::string_view drained_name = "/objects/drained";
-  /// Allocated beyond the journal's end, for about 8,000 deletions while the disk is full.
-  static constexpr std::uint64_t reserve_bytes = 768 * limits::KiB;
 
   using Reader = std::function<Result<objects::JournalSummary>(ByteView)>;
 
-  JournalFile(cache::FileOps& ops, std::string data_dir);
+  JournalFile(cache::FileOps& ops, std::string data_dir, const JournalFolder& folder = {});
 
   /// Gives the journal's bytes to `read` if there is one, and cuts off a torn end.
   /// @throws StartError if it cannot be read or is not of a known format
@@ -45,7 +50,7 @@ class JournalFile {
   Result<void> keep_in_place(ByteView header);
   Result<void> copy_journal();
   /// Allocates room for `bytes` more, and for the deletions of a full disk after them.
-  static Result<void> reserve(Output& output, std::uint64_t bytes);
+  Result<void> reserve(Output& output, std::uint64_t bytes) const;
   Result<void> append_and_sync(ByteView first, ByteView second);
   Result<void> rewrite(const objects::JournalWrite& step);
   Result<void> begin_new_file(ByteView header);
@@ -56,6 +61,7 @@ class JournalFile {
   std::string directory_;
   std::string path_;
   std::string new_path_;
+  JournalFolder folder_;
   Output journal_;
   Output new_;
   bool is_name_durable_ = false;

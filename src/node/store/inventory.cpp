@@ -340,7 +340,8 @@ void Inventory::discard(TimePoint now, const Digest& digest) {
 std::uint64_t Inventory::collect_garbage(TimePoint now) {
   std::vector<cache::Victim> victims;
   for (const auto& [key, copy] : catalog_.copies()) {
-    const bool needless = key.origin || (copy.redundant && !copy.pinned && knows_replicas_);
+    const bool needless = key.origin || (copy.redundant && !copy.pinned && knows_replicas_ &&
+                                         !superseded_.contains(key.digest));
     if (needless && copy.users == 0) victims.push_back({.copy = key, .bytes = copy.bytes});
   }
   const std::uint64_t freed = evict(now, victims);
@@ -381,6 +382,13 @@ std::uint64_t Inventory::spare_bytes() const {
                   catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), taken));
 }
 
+void Inventory::set_superseded(std::set<Digest> blobs) {
+  std::vector<Digest> changed;
+  std::ranges::set_symmetric_difference(superseded_, blobs, std::back_inserter(changed));
+  superseded_ = std::move(blobs);
+  for (const Digest& digest : changed) update_own_flags(digest);
+}
+
 void Inventory::update_flags(const Digest& digest) {
   update_own_flags(digest);
   if (slices_.slice_count() == 0) return;
@@ -392,7 +400,8 @@ void Inventory::update_flags(const Digest& digest) {
 void Inventory::update_own_flags(const Digest& digest) {
   if (!catalog_.set_pinned(digest, holds_.is_protected(digest) || has_needed_slices(digest)))
     return;
-  catalog_.set_redundant(digest, other_store_.contains(digest) || holds_.is_obsolete(digest));
+  catalog_.set_redundant(digest, other_store_.contains(digest) || holds_.is_obsolete(digest) ||
+                                     superseded_.contains(digest));
 }
 
 void Inventory::blob_stored(TimePoint now, const Digest& digest, std::uint64_t size) {

@@ -110,6 +110,9 @@ class Inventory {
 
   /// A pinned blob is never evicted. Also applies to a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);
+  /// Names all blobs that only outdated versions need. They are evicted first.
+  void set_superseded(std::set<Digest> blobs);
+  [[nodiscard]] const std::set<Digest>& superseded() const { return superseded_; }
   void hold(const Digest& digest, cache::Hold kind);
   /// @param read_bytes  how much readers of a former replica may still have to read
   void release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
@@ -276,6 +279,7 @@ class Inventory {
   std::uint64_t disk_space_bytes_ = 0;
   /// At the last measurement: its own result for that space, and the count of evictions.
   std::uint64_t measured_space_bytes_ = 0;
+  std::set<Digest> superseded_;
   std::uint64_t unwritten_bytes_ = 0;
   std::uint64_t unwritten_bytes_max_ = 0;  ///< since the last measurement
   std::uint64_t measured_evictions_ = 0;

@@ -8,7 +8,6 @@
 namespace waggle::objects {
 namespace {
 
-constexpr Duration push_ack_wait_max = std::chrono::milliseconds(200);
 /// The pause between two flushes, for each member that they go to.
 constexpr Duration push_pause_per_member = std::chrono::microseconds(200);
 
@@ -68,7 +67,7 @@ void Broadcaster::flush() {
     context_.send_to_others(nodes, std::move(message), Host::Route::session);
   }
   const auto flight = flights_.try_emplace(id).first;
-  flight->second.deadline = context_.now() + push_ack_wait_max;
+  flight->second.deadline = context_.now() + context_.config().push_wait_max;
   flight->second.waiters = std::exchange(waiters_, {});
   for (const NodeId& node : nodes) {
     if (!roster_.is_large() && !roster_.is_silent(node)) flight->second.awaited.insert(node);

@@ -31,6 +31,8 @@ struct TableConfig {
   Duration repair_after = std::chrono::seconds(10);
   std::uint64_t seed = 1;  ///< must differ between the runs of a node
   TableLimits limits;
+  /// How long a write waits until all members have its record.
+  Duration push_wait_max = std::chrono::milliseconds(200);
 };
 
 /// The deadline of a part that waits for nothing.

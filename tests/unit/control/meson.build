@@ -11,6 +11,7 @@ unit_programs += {'control': {'sources': files(
   'jobs/file_window_test.cpp',
   'jobs/job_parts_test.cpp',
   'jobs/job_table_test.cpp',
+  'publications/name_history_test.cpp',
   'publications/publication_test.cpp',
   'reports/report_asker_test.cpp',
   'snapshots/snapshot_test.cpp',

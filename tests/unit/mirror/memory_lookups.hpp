@@ -18,9 +18,11 @@ class MemoryLookups final : public content::SharedLookups {
     const auto found = kept_.find(name);
     return found == kept_.end() ? std::nullopt : std::optional(found->second);
   }
-  [[nodiscard]] std::vector<content::NamedBlob> pinned(std::string_view) const override {
+  [[nodiscard]] std::vector<content::HeldVersion> versions(std::string_view) const override {
     return {};
   }
+
+  [[nodiscard]] std::size_t size() const { return kept_.size(); }
 
  private:
   std::map<std::string, content::NamedBlob, std::less<>> kept_;

@@ -82,7 +82,9 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     }
     result_ = snapshots.front();
     core_.begin_finishing();
-    co_return co_await builder.finish();
+    JobOutcome outcome = co_await builder.finish();
+    if (!outcome) co_await current().finished();
+    co_return outcome;
   }
 
   [[nodiscard]] JobSource& current() const { return *sources_.back(); }

@@ -89,6 +89,8 @@ class JobSource {
   [[nodiscard]] virtual JobStep fetch(FileFetch* file) = 0;
   /// After the last file: stores the metadata, and makes the snapshot.
   [[nodiscard]] virtual JobStep describe(JobVersion* version) = 0;
+  /// The snapshot is recorded, pinned and mounted.
+  virtual boost::asio::awaitable<void> finished() { co_return; }
   /// What its troubles are about, if that is not the command's name.
   [[nodiscard]] virtual std::string subject() const { return {}; }
   /// The job has ended, whatever its outcome.

@@ -2,6 +2,7 @@
 #include "control/jobs/engine/snapshot_builder_driver.hpp"
 
 #include "control/jobs/pins_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "control/users/user_rules.hpp"
@@ -9,6 +10,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 
 namespace waggle::node {
 
@@ -43,18 +45,30 @@ JobOutcome SnapshotBuilder::check_user_quota(const JobVersion& version,
                                              std::uint64_t more_bytes) const {
   if (!options_.user || !options_.needs_cache()) return std::nullopt;
   UserUsage usage(*options_.user);
+  UserUsage of_all(*options_.user);
   for (const auto& [id, snapshot] : deps_.snapshots.all()) {
     if (!snapshot->files.empty() &&
         deps_.pins.table().holds(snapshot->pin, snapshot->files.back().digest) &&
-        (!version.replaced || !version.replaced(snapshot->pin)))
+        (!version.replaced || !version.replaced(snapshot->pin))) {
       usage.add_pinned(*snapshot);
+      const auto publication = Publication::of(*snapshot);
+      if (publication && publication->owner != 0) of_all.add(*snapshot);
+    }
   }
-  for (const JobVersion& made : made_) usage.add(*made.snapshot);
+  for (const JobVersion& made : made_) {
+    usage.add(*made.snapshot);
+    of_all.add(*made.snapshot);
+  }
   usage.add_volumes(deps_.mounts.table(),
                     options_.mount && options_.mount->replaces ? options_.mount->directory : "");
   if (needs_tree(version.outline)) usage.add_tree(version.outline);
   usage.add_jobs(deps_.table, options_.job);
-  return trouble_if(usage.problem(more_bytes, options_.user_bytes_max));
+  std::string problem = usage.problem(more_bytes, options_.user_bytes_max);
+  if (!problem.empty() && options_.pin) problem += ", or publish with --keep 1";
+  if (problem.empty() && options_.pin)
+    problem = of_all.common_problem(more_bytes, options_.user_bytes_max,
+                                    deps_.core.inventory().catalog().quota_bytes());
+  return trouble_if(problem);
 }
 
 JobOutcome SnapshotBuilder::check_order() const {
@@ -136,6 +150,7 @@ JobStep SnapshotBuilder::pin() {
       return !deps_.core.distributor().gossip().is_log_syncing();
     };
     co_await deps_.core.waits().until(is_announced, gossip::LogBarrier::time_max);
+    co_await deps_.names.written();
   }
   const auto saved = co_await gate.wait(content::no_deadline);
   co_return trouble_if(saved ? "" : "cannot write the pins to disk: " + saved.error().message());

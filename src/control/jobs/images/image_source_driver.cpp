@@ -5,6 +5,7 @@
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/oci/image_walk_driver.hpp"
 #include "mirror/oci/oci.hpp"
+#include "mirror/oci/tag_resolver_driver.hpp"
 
 namespace waggle::node {
 
@@ -141,8 +142,10 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     if (!options.mount || options.caller || error == MirrorError::not_found ||
         mirror::is_unauthorized(error))
       return error;
-    const auto stored =
-        job_.deps.snapshots.offline_root(walk_.image().to_string(), options.is_offline);
+    const std::string image = walk_.image().to_string();
+    const auto pin =
+        options.is_offline ? job_.deps.last_pin_of(mirror::cluster_name_of(image)) : std::nullopt;
+    const auto stored = pin ? pin->digest : job_.deps.snapshots.newest_root(image);
     if (!stored) return error;
     return mirror::ImageRoot{*stored, false, true};
   }

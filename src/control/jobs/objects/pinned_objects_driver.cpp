@@ -39,9 +39,10 @@ boost::asio::awaitable<void> PinnedObjects::store(Snapshot* snapshot, JobBlobs* 
 }
 
 boost::asio::awaitable<std::string> PinnedObjects::load() {
-  auto named = deps_.lookups.last(mirror::StoredListings::last_pin_name(name()));
-  for (const content::NamedBlob& other : deps_.lookups.pinned(name())) {
-    if (!named || (named->size > 0 && !deps_.store.is_available(named->digest))) named = other;
+  auto named = deps_.last_pin_of(name());
+  for (const content::HeldVersion& other : deps_.lookups.versions(name())) {
+    if (!named && other.is_kept() && deps_.store.is_available(other.root.digest))
+      named = other.root;
   }
   if (!named || named->size == 0 || named->size > bytes_max) co_return "";
   const mirror::BlobOwner owner{content::Protocol::object, pin_.name, supply_};

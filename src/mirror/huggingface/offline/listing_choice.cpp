@@ -18,6 +18,12 @@ bool is_complete(const StoredListing& listing, const IsAvailable& is_available) 
   });
 }
 
+bool is_selection(const StoredListing& listing) {
+  return std::ranges::any_of(listing.entries, [](const auto& file) {
+    return !file.second.is_directory && !file.second.stored;
+  });
+}
+
 bool offers_more(const StoredListing& pinned, const StoredListing& latest,
                  const IsAvailable& is_available) {
   const bool is_damaged = !is_complete(latest, is_available);

@@ -17,6 +17,8 @@ using IsAvailable = std::function<bool(const Digest&)>;
 
 /// True if the cluster still has every file that the listing offers.
 [[nodiscard]] bool is_complete(const StoredListing& listing, const IsAvailable& is_available);
+/// True if its maker has left files out.
+[[nodiscard]] bool is_selection(const StoredListing& listing);
 /// True if `pinned` is complete, and `latest` cannot deliver one of its paths or has lost an added
 /// file. A path that a complete `latest` does not list was deleted, and does not count.
 [[nodiscard]] bool offers_more(const StoredListing& pinned, const StoredListing& latest,

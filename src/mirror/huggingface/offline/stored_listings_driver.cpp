@@ -1,4 +1,4 @@
-// A refusal is a name whose size is 1 while it holds.
+// A listing is whole if the cluster has its files, and no older one offers more.
 #include "mirror/huggingface/offline/stored_listings_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -41,8 +41,7 @@ std::string StoredListings::refusal_name_for(const std::string& listing_name) {
 }
 
 bool StoredListings::is_refused(const HubRoute& route, const std::string& scope) const {
-  const auto refusal = shared_.last(refusal_name(route, scope));
-  return refusal && refusal->size > 0;
+  return shared_.is_refused(refusal_name(route, scope));
 }
 
 bool StoredListings::exists(const content::NamedBlob& blob) const {
@@ -57,13 +56,13 @@ std::optional<content::NamedBlob> StoredListings::named(const std::string& name)
 std::vector<ListingBlob> StoredListings::find_in(const HubRoute& route, const std::string& scope,
                                                  const std::string& folder) const {
   const std::string name = name_of(route, scope, folder);
-  const auto latest = named(name);
-  const auto pinned = shared_.pinned(name);
-  std::vector<ListingBlob> blobs;
-  if (latest) blobs.push_back({*latest, std::ranges::count(pinned, *latest) > 0});
-  for (const content::NamedBlob& blob : pinned) {
-    if (blob != latest && exists(blob)) blobs.push_back({blob, true});
-  }
+  auto blobs = shared_.versions(name);
+  // After a restart of all nodes any holder may have set the name, so it leads only if its time is
+  // not known.
+  if (const auto latest = named(name);
+      latest && std::ranges::count(blobs, *latest, &ListingBlob::root) == 0)
+    blobs.insert(blobs.begin(), {*latest});
+  std::erase_if(blobs, [this](const ListingBlob& one) { return !exists(one.root); });
   return blobs;
 }
 
@@ -71,18 +70,26 @@ std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
                                               const HubCaller& caller) const {
   const std::string scope = caller.scope();
   const auto find_for = [&](const std::string& owner) {
-    const auto pin = caller.is_offline ? named(last_pin_name(name_of(route, owner))) : std::nullopt;
-    if (pin && store_.is_available(pin->digest)) return std::vector<ListingBlob>{{*pin, true}};
+    if (!caller.is_offline && caller.folder.empty()) return find_in(route, owner);
+    const auto whole = shared_.versions(name_of(route, owner));
+    const auto pin = content::last_pin_of(
+        whole, [this](const Digest& root) { return store_.is_available(root); });
+    if (pin && caller.is_offline && !is_commit(route.revision)) return std::vector{*pin};
     auto found = find_in(route, owner, caller.folder);
-    return found.empty() && !caller.folder.empty() ? find_in(route, owner) : found;
+    if (caller.folder.empty()) return found;
+    const auto part = shared_.versions(name_of(route, owner, caller.folder));
+    if (found.empty() ||
+        (!whole.empty() && !part.empty() && whole.front().time_ms > part.front().time_ms))
+      std::ranges::copy(find_in(route, owner), std::inserter(found, found.begin()));
+    return found;
   };
   auto blobs = find_for(scope);
   // A repository that refuses anonymous callers is public no longer.
   if (blobs.empty() && !is_refused(route, HubCaller().scope())) blobs = find_for(public_scope);
   if (!blobs.empty() && is_refused(route, scope)) blobs.clear();
   if (blobs.empty() && caller.keeps_public_access) blobs = find_for(public_scope);
-  if (caller.is_offline && std::ranges::any_of(blobs, &ListingBlob::is_pinned))
-    std::erase_if(blobs, [](const ListingBlob& one) { return !one.is_pinned; });
+  if (caller.is_offline && std::ranges::any_of(blobs, &ListingBlob::is_kept))
+    std::erase_if(blobs, [](const ListingBlob& one) { return !one.is_kept(); });
   return blobs;
 }
 
@@ -95,28 +102,32 @@ boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::cho
     std::vector<ListingBlob> blobs, BlobOwner owner) {
   const IsAvailable is_available = [this](const Digest& blob) { return store_.is_available(blob); };
   // Reading from a holder that is gone would only cost time.
-  const auto is_gone = [&](const ListingBlob& one) { return !is_available(one.blob.digest); };
+  const auto is_gone = [&](const ListingBlob& one) { return !is_available(one.root.digest); };
   if (!std::ranges::all_of(blobs, is_gone)) std::erase_if(blobs, is_gone);
-  if (blobs.size() == 1) co_return co_await load(blobs.front().blob, owner);
+  if (blobs.size() == 1) co_return co_await load(blobs.front().root, owner);
   std::string key;
-  for (const ListingBlob& one : blobs) key += one.blob.digest.hex() + (one.is_pinned ? "+" : "");
+  for (const ListingBlob& one : blobs) key += one.root.digest.hex() + (one.is_kept() ? "+" : "");
   if (const auto index = choices_.find(steady_now(), key))
-    co_return co_await load(blobs[*index].blob, owner);
-  std::shared_ptr<const StoredListing> chosen;
-  std::size_t chosen_index = 0;
-  for (std::size_t index = 0; index < blobs.size(); ++index) {
-    const auto listing = co_await load(blobs[index].blob, owner);
-    if (!listing) continue;
-    if (!chosen || offers_more(*listing, *chosen, is_available)) {
-      chosen = listing;
-      chosen_index = index;
+    co_return co_await load(blobs[*index].root, owner);
+  std::vector<std::shared_ptr<const StoredListing>> listings;
+  content::VersionChoice choice(blobs.size());
+  while (const auto index = choice.next()) {
+    const auto listing = co_await load(blobs[*index].root, owner);
+    listings.push_back(listing);
+    const content::Holding holding =
+        listing ? content::Holding::partial : content::Holding::lacking;
+    bool is_whole = listing && is_complete(*listing, is_available);
+    for (std::size_t older = *index + 1; is_whole && older < blobs.size() && is_selection(*listing);
+         ++older) {
+      // An operator's selection outranks what merely lies in a cache.
+      if (blobs[*index].is_kept() && !blobs[older].is_kept()) continue;
+      const auto other = co_await load(blobs[older].root, owner);
+      is_whole = !other || !offers_more(*other, *listing, is_available);
     }
-    // An intact pin outranks older ones, whatever they offer.
-    if (blobs[index].is_pinned && listing->commit == chosen->commit &&
-        is_complete(*chosen, is_available))
-      break;
+    choice.tell(is_whole ? content::Holding::whole : holding);
   }
-  if (chosen) choices_.insert(steady_now(), key, *chosen, chosen_index);
+  const auto chosen = listings[choice.chosen()];
+  if (chosen) choices_.insert(steady_now(), key, *chosen, choice.chosen());
   co_return chosen;
 }
 
@@ -153,15 +164,16 @@ void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
            has_folder(at, caller);
   };
   if (!was_refused && !has_kept_answers && !has_listing(route) && !has_listing(main)) return;
-  shared_.keep(refusal_name(route, scope), {Digest(), refuses ? 1U : 0U, ""},
-               content::SharedLookups::Reach::cluster);
+  // Anybody can invent tokens, and a public listing is open to them without one.
+  const bool is_lasting = has_kept_answers || scope == HubCaller().scope() ||
+                          !find_in(route, scope).empty() || !find_in(main, scope).empty() ||
+                          !find_in(route, scope, caller.folder).empty();
+  shared_.set_refused(refusal_name(route, scope), refuses, is_lasting);
 }
 
 void StoredListings::note_public(const HubRoute& route, const HubCaller& caller) {
   for (const std::string& scope : {caller.scope(), HubCaller().scope()}) {
-    if (is_refused(route, scope))
-      shared_.keep(refusal_name(route, scope), {Digest(), 0, ""},
-                   content::SharedLookups::Reach::cluster);
+    if (is_refused(route, scope)) shared_.set_refused(refusal_name(route, scope), false, true);
   }
 }
 

@@ -19,10 +19,7 @@
 
 namespace waggle::mirror {
 
-struct ListingBlob {
-  content::NamedBlob blob;
-  bool is_pinned = false;  ///< or mounted, on any node
-};
+using ListingBlob = content::HeldVersion;
 
 /// All calls on the node's thread. The object must outlive its coroutines.
 class StoredListings {
@@ -38,19 +35,15 @@ class StoredListings {
   /// @param folder  see StoredListing::folder
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope,
                                     const std::string& folder = {}) const;
-  /// Names the listing that was pinned last. Unlike the pinned values of a name, it ignores mounts.
-  [[nodiscard]] static std::string last_pin_name(const std::string& listing_name) {
-    return "pinned-" + listing_name;
-  }
   /// The name of the refusal that closes the listing of this name; empty if it is no listing's.
   [[nodiscard]] static std::string refusal_name_for(const std::string& listing_name);
-  /// The blobs of the latest listing and then of the pinned ones, as far as a node has them. None
+  /// The blobs of the latest listing and then of the others, as far as a node has them. None
   /// if the Hub has refused this caller since. No I/O.
   [[nodiscard]] std::vector<ListingBlob> find(const HubRoute& route, const HubCaller& caller) const;
   /// True if find() has a listing of only the caller's folder.
   [[nodiscard]] bool has_folder(const HubRoute& route, const HubCaller& caller) const;
-  /// The first of these listings, or a pinned one that offers more. Null
-  /// if none can be read. @param blobs  from find()
+  /// By the content::VersionChoice. Null if none can be read.
+  /// @param blobs  from find()
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> choose(
       std::vector<ListingBlob> blobs, BlobOwner owner);
   /// Null if it cannot be read.

@@ -35,7 +35,7 @@ def _(context):
     for options, wanted, lines in (
             ((), default, ["followed 4 links", "warning: kept 1 link out of the tree ('folder')"]),
             (("--public",), public, ["followed 2 links", "warning: kept 2 links out of the tree ('hidden', 'secret')", "folder"]),
-            (("--links", "keep"), kept, []), (("--links", "follow"), followed, ["followed 7 links"])):
+            (("--links", "keep"), kept, ["add --public"]), (("--links", "follow"), followed, ["followed 7 links"])):
         told = run(node, "publish", source, NAME, *options).stderr.splitlines()
         expect_equal(mounted(context, node), wanted, f"the files with {options}")
         expect(len(told) == len(lines) and all(map(str.__contains__, told, lines)), f"{options}: {told}")

@@ -31,7 +31,8 @@ struct SlotsFixture {
   }
   [[nodiscard]] Values values(std::uint64_t own = 0) const {
     Values found;
-    for (const auto& blob : PinSlots(records).values(value_of(own))) found.push_back(blob.size);
+    for (const auto& [blob, time] : PinSlots(records).values(value_of(own)))
+      found.push_back(blob.size);
     return found;
   }
 };

@@ -1,0 +1,117 @@
+"""What tags and branches mean while their source is slow or down."""
+
+import os
+import pathlib
+import time
+
+from harness.cases import case, expect_equal
+from harness.clients import HOST, http_pull, http_request
+from harness.hub_clients import expect_snapshot, file_url, model_files
+from harness.mock_hub import MockHub
+from harness.mock_pulls import mock_with_image, new_image, resolved
+from harness.mock_registry import error
+from harness.operations.commands import restart, run, run_json, start_nodes
+from harness.process import wait_for
+
+from ..models.hub_offline import MODEL, status_of
+
+TAG = f"{HOST}/team/app:v1"
+
+
+def refuse(_request, _proceed):
+    return error(503, "UNAVAILABLE")
+
+
+def restart_without_names(nodes):
+    for node in nodes:
+        node.stop()
+        pathlib.Path(node.config["node"]["data_dir"], "names").unlink(missing_ok=True)
+    restart(nodes)
+
+
+def commit_of(node, repo):
+    return http_request("HEAD", file_url(node.huggingface, repo, "config.json")).headers.get("x-repo-commit")
+
+
+for options in (("--pin",), ()):
+    @case(f"a tag means the newest image that live nodes hold whole, after warm {' '.join(options)}".strip())
+    def _(context, options=options):
+        registry, old = mock_with_image(context)
+        holder, puller, other = context.cluster(registry, 3).nodes
+        run(holder, "warm", *options, TAG)
+        new = new_image(context, registry)
+        expect_equal(resolved(puller, new), new.top.digest, "the moved tag")
+        registry.filters.append(refuse)
+        wait_for(lambda: resolved(puller, old) == old.top.digest, 20, "the whole image")
+        http_pull(other.mirror, old)
+        registry.filters.clear()
+        http_pull(puller.mirror, new)
+        registry.filters.append(refuse)
+        wait_for(lambda: resolved(other, new) == new.top.digest, 20, "the newer image")
+        puller.stop()
+        wait_for(lambda: resolved(other, old) == old.top.digest, 20, "the image that is left")
+
+
+@case("a registry that takes longer than mirror.first_byte is waited for")
+def _(context):
+    registry, _ = mock_with_image(context)
+    node = context.cluster(registry, 1, {"mirror": {"first_byte": "2s"}}).nodes[0]
+    run(node, "warm", "--pin", TAG)
+    moved = new_image(context, registry)
+    registry.filters.append(lambda request, proceed: time.sleep(11) or proceed(request))
+    expect_equal(resolved(node, moved), moved.top.digest, "the tag")
+
+
+@case("the order of a branch's pins outlasts a restart, and a pin of a few files gives way to a whole one")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    nodes, commits = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {}, {}), []
+    for node, options in zip(nodes, ((), (), ("--include", "config.json")), strict=True):
+        commits.append(repo.commit(model_files()))
+        run(node, "warm", "--pin", MODEL, *options)
+    hub.stop()
+    for order in (nodes, nodes[::-1]):
+        wait_for(lambda: all(commit_of(node, repo) == commits[1] for node in nodes), 30, "the newest whole commit")
+        restart_without_names(order)
+    wait_for(lambda: all(commit_of(node, repo) == commits[1] for node in nodes), 30, "the newest whole commit")
+    offline = run_json(nodes[0], "mount", MODEL, context.scratch.dir("mount"), "--offline", "--include", "config.json")
+    expect_equal(offline["version"], commits[2], "the last pin")
+
+
+@case("a refusal outlasts the cache of names")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files(), gated=True, readers={"hf_reader"})
+    hub.tokens.add("hf_reader")
+    nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL, token="hf_reader")
+    repo.readers.clear()
+    expect_equal(status_of(nodes[1], repo, "vocab.txt", "hf_reader"), 403, "the Hub's answer")
+    hub.stop()
+    restart_without_names(nodes)
+    expect_equal([status_of(node, repo, "config.json", "hf_reader") for node in nodes], [504, 504], "the answers")
+
+
+@case("a commit that only clients have downloaded gives 404 for a file that it lacks")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    first, second = start_nodes(context, hub, hub.config(), {}, {})
+    expect_snapshot(first.huggingface, repo)
+    hub.stop()
+    wait_for(lambda: status_of(second, repo, "absent.json") == 404, 20, "the 404")
+
+
+@case("--offline prefers a later warm of the whole repository to an earlier mount of a folder")
+def _(context):
+    hub = MockHub(context.scratch)
+    hub.page_size = 2
+    repo, place = hub.add("org/model", model_files()), context.scratch.dir("mount")
+    (node,) = start_nodes(context, hub, hub.config(), {})
+    run(node, "mount", f"{MODEL}/onnx", place)
+    run(node, "umount", place)
+    restart([node])  # which ends the last trace of the mount at once
+    newer = repo.commit({**model_files(), "onnx/new": os.urandom(9)})
+    run(node, "warm", MODEL)
+    expect_equal(run_json(node, "mount", f"{MODEL}/onnx", place, "--offline")["version"], newer, "the commit")
