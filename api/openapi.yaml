@@ -147,6 +147,7 @@ paths:
       parameters:
         - { name: nodes, in: query, required: false, schema: { type: string }, description: "a selector as for commands; none: this node" }
         - { name: what, in: query, required: false, schema: { type: string }, description: "only the rows of this name" }
+        - { name: history, in: query, required: false, schema: { type: boolean }, description: "with waggle://NAME: also the versions that no node has" }
       responses:
         "200": { description: rows, content: { application/json: { schema: { $ref: "#/components/schemas/Names" } } } }
         "400": { $ref: "#/components/responses/Error" }
@@ -177,6 +178,7 @@ paths:
                 required: [mounts]
                 properties:
                   mounts: { type: array, items: { $ref: "#/components/schemas/Mount" } }
+                  quota: { type: object, description: of an ordinary user, properties: { bytes: { type: integer }, max_bytes: { type: integer } } }
                   volume_prefix: { type: string, description: "with which the ids of this node's new volumes begin; absent before 0.5" }
         "403": { $ref: "#/components/responses/Error" }
     post:
@@ -424,6 +426,7 @@ paths:
         - { name: offline, in: query, required: false, schema: { type: boolean }, description: mount the pinned version without asking its origin }
         - { name: from, in: query, required: false, schema: { type: string }, description: "with warm of a model: an absolute path that may have its files" }
         - { name: draft, in: query, required: false, schema: { type: string }, description: "with warm of waggle://NAME: follow the upload that has this id" }
+        - { name: copy, in: query, required: false, schema: { type: boolean }, description: "with a pin of waggle://NAME@VERSION: newer versions end it, and its owner may ask for it" }
         - { name: site, in: query, required: false, schema: { type: string, maxLength: 64 }, description: "with mount: tells apart directories that have one path; only a volume of the same site is reused" }
         - name: as_caller
           in: query
@@ -464,6 +467,7 @@ paths:
         - { name: public, in: query, required: false, schema: { type: boolean } }
         - { name: keep, in: query, required: false, schema: { type: integer, minimum: 1, maximum: 1000 } }
         - { name: draft, in: query, required: false, schema: { type: string }, description: a random id by which other nodes follow }
+        - { name: ttl_ms, in: query, required: false, schema: { type: integer, minimum: 0 }, description: "after which its pins end; 0: never" }
         - { name: can_hash, in: query, required: false, schema: { type: boolean }, description: "the caller answers a 428 with the files' digests" }
       requestBody:
         description: see docs/reference/publication-format.md
@@ -476,7 +480,13 @@ paths:
               schema:
                 type: object
                 required: [name, version, bytes, files]
-                properties: { name: { type: string }, version: { type: string }, bytes: { type: integer }, files: { type: integer } }
+                properties:
+                  name: { type: string }
+                  version: { type: string }
+                  bytes: { type: integer }
+                  files: { type: integer }
+                  transfer_bytes: { type: integer, description: that a node with the previous version fetches }
+                  warning: { type: string }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
@@ -504,6 +514,7 @@ paths:
                         verb: { type: string }
                         name: { type: string }
                         directory: { type: string, description: empty if the job has none }
+                        user: { type: integer, description: the ordinary user who began it }
                         problem: { type: string }
                         warning: { type: string }
                         not_found: { type: boolean }
@@ -732,6 +743,7 @@ components:
             digests: { type: integer }
             facts: { type: integer }
             root: { type: string, description: equal on nodes whose indexes agree }
+        is_user: { type: boolean, description: the caller came through ops.user_socket }
         state_hash: { type: string, description: of all member records and the index root as this node has them; it changes only when what it believes about the cluster does }
         cache:
           type: object
@@ -966,6 +978,11 @@ components:
               snapshot: { type: boolean, description: "false: files that clients have fetched, without a list of all files" }
               holders: { type: array, items: { type: string }, description: "the nodes that have all of it; without a snapshot, any of it" }
               partial_holders: { type: array, items: { type: string } }
+              published_ms: { type: integer, description: "of a publication, like the next four" }
+              owner: { type: integer }
+              public: { type: boolean }
+              newest: { type: boolean }
+              pins_end_ms: { type: integer }
     Usage:
       type: object
       required: [cache, bytes]
@@ -1011,6 +1028,7 @@ components:
         bytes: { type: integer }
         files: { type: integer }
         with: { type: array, description: further repositories, items: { type: object, properties: { name: { type: string }, version: { type: string } } } }
+        user: { type: integer, description: the ordinary user who made it }
         damaged_files: { type: integer, description: that wait for a good copy }
         volume: { type: string, description: on the unix socket only }
         site: { type: string, description: "the parameter with which a repeated mount gets this volume; on the unix socket only" }

@@ -94,5 +94,6 @@ def _(context):
         hosts = re.findall(rf"trained on (\S+) as {USER}", site.submit(script, source, "bin/train"))
         expect_equal(sorted(hosts), [node.name for node in site.nodes], "where it ran")
         expect_equal([name for node in site.nodes for name in os.listdir(f"{node.home}/tmp")], [], "what the job has left")
+        expect_equal([node.api("names")["content"] for node in site.nodes], [[]] * NODES, "what it has left in the caches")
     output = site.submit(TIMING, write_tree(source, {"large": os.urandom(FILE_MIB * MIB)}) + "/large")
     print("  ", *re.findall(r"^\w+ [\d.]+ s$", output, re.MULTILINE), f"(one link needs {FILE_MIB * MIB * 8e-6 / MBIT:.1f} s)")
