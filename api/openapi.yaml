@@ -468,6 +468,7 @@ paths:
         - { name: keep, in: query, required: false, schema: { type: integer, minimum: 1, maximum: 1000 } }
         - { name: draft, in: query, required: false, schema: { type: string }, description: a random id by which other nodes follow }
         - { name: ttl_ms, in: query, required: false, schema: { type: integer, minimum: 0 }, description: "after which its pins end; 0: never" }
+        - { name: copied, in: query, required: false, schema: { type: boolean }, description: "older pins on other nodes stay until one of them has a copy" }
         - { name: can_hash, in: query, required: false, schema: { type: boolean }, description: "the caller answers a 428 with the files' digests" }
       requestBody:
         description: see docs/reference/publication-format.md

@@ -50,7 +50,7 @@ Json newest_of(const Json& reply, const std::string& image) {
 
 /// Starts a job and waits for its end. @param query  more parameters, each with its "&"
 int run_image_job(const Options& options, const std::string& path, const std::string& typed,
-                  const char* query, const char* action, const char* done_word) {
+                  const char* query, const char* action, const char* done_word, int attempts = 3) {
   const auto name = resolve_image(options, typed);
   if (!name) return exit_failed;
   const std::string image(mirror::trim_pasted(typed));
@@ -67,7 +67,10 @@ int run_image_job(const Options& options, const std::string& path, const std::st
   progress.clear();
   Json job = newest_of(*reply, image);
   // waggled has forgotten the job, as after a restart, so its outcome is unknown.
-  if (job.empty()) return run_image_job(options, path, typed, query, action, done_word);
+  if (job.empty() && attempts > 1)
+    return run_image_job(options, path, typed, query, action, done_word, attempts - 1);
+  if (job.empty())
+    job = {{"state", "failed"}, {"problem", "waggled does not list the job; see its log"}};
   job["resolved"] = *name;
   print_warning(job);
   const bool failed = job.value("state", "") == "failed";

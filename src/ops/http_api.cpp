@@ -330,7 +330,13 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/objects") return api_json(to_json(redact(source.objects())));
   if (request.path == "/api/v1/drain") return api_json(to_json(redact(source.drain_progress())));
   if (request.path == "/api/v1/verify") return api_json(to_json(redact(source.verify())));
-  if (request.path == "/api/v1/warm") return list("images", redact(source.warm()));
+  if (request.path == "/api/v1/warm") {
+    std::vector<WarmInfo> jobs = source.warm();
+    std::erase_if(jobs, [&](const WarmInfo& job) {
+      return redact.hides(job) && !(job.user && request.may_act_for(job.user));
+    });
+    return list("images", jobs);
+  }
   if (request.path.starts_with(blobs))
     return blob(digest_in_path(request.path.substr(blobs.size())), source, redact);
   if (request.path.starts_with(commands))

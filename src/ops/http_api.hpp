@@ -172,6 +172,7 @@ struct WarmInfo {
   std::string image;
   CommandProgress progress;
   std::vector<std::string> not_cached{};  ///< digests that clients get from elsewhere
+  std::optional<std::uint32_t> user{};    ///< the ordinary user who began it
 };
 /// What a change of the cache came to; `problem` empty: done.
 struct CacheChange {

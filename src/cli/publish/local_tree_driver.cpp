@@ -64,7 +64,7 @@ ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules,
   LocalTree tree;
   tree.root_ = path;
   tree.rules_ = rules;
-  tree.filter_.exclude = std::move(exclude);
+  tree.unused_globs_ = tree.exclude_ = std::move(exclude);
   tree.is_file_ = !S_ISDIR(status.st_mode);
   auto added =
       tree.is_file_ ? tree.add(std::filesystem::path(path).filename()) : tree.add_children("");
@@ -127,6 +127,20 @@ ModelResult<void> LocalTree::check_followable(const std::string& relative) const
   return {};
 }
 
+// As in tar and git, ./.env, /.env and **/.env match at the top.
+bool LocalTree::is_excluded(const std::string& relative) {
+  const auto matches = [&](const std::string& glob) {
+    std::string_view rest = glob;
+    for (const std::string_view top : {"./", "/", "**/"}) {
+      if (rest.starts_with(top)) rest.remove_prefix(top.size());
+    }
+    return !mirror::ModelFilter{{}, {glob, std::string(rest)}}.accepts(relative);
+  };
+  if (std::ranges::none_of(exclude_, matches)) return false;
+  std::erase_if(unused_globs_, matches);
+  return true;
+}
+
 bool LocalTree::is_left_out(const std::string& relative, const struct stat& status) {
   static const auto outputs = [] {
     std::array<struct stat, 2> files{};
@@ -134,7 +148,7 @@ bool LocalTree::is_left_out(const std::string& relative, const struct stat& stat
     ::fstat(STDERR_FILENO, &files.back());
     return files;
   }();
-  if (S_ISDIR(status.st_mode)) return !filter_.accepts(relative + "/");
+  if (S_ISDIR(status.st_mode)) return is_excluded(relative + "/");
   const bool is_output =
       S_ISREG(status.st_mode) && std::ranges::any_of(outputs, [&](const auto& file) {
         return file.st_dev == status.st_dev && file.st_ino == status.st_ino;
@@ -156,7 +170,7 @@ bool LocalTree::has_same_bytes(const TreeEntry& entry) const {
 }
 
 ModelResult<void> LocalTree::add(const std::string& relative) {
-  if (!filter_.exclude.empty() && !filter_.accepts(relative)) return {};
+  if (is_excluded(relative)) return {};
   const std::string path = full_path(relative);
   if (outline_.entries.size() == TreeManifest::entries_max)
     return ModelError{mirror::quote_name(root_) +
@@ -251,7 +265,7 @@ ModelResult<ByteView> LocalTree::read() {
 }
 
 ModelResult<void> LocalTree::check_unchanged() const {
-  const auto now = scan(root_, rules_, filter_.exclude);
+  const auto now = scan(root_, rules_, exclude_);
   if (!now) return now.error();
   // A new hard link changes only the ctime.
   const auto is_same = [&](const auto& a, const auto& b) {

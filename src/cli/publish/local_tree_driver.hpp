@@ -40,6 +40,7 @@ class LocalTree {
   [[nodiscard]] const std::vector<std::string>& own_output() const { return own_output_; }
   /// In a public tree, the paths whose modes keep other users out.
   [[nodiscard]] const std::vector<std::string>& closed() const { return closed_; }
+  [[nodiscard]] const std::vector<std::string>& unused_globs() const { return unused_globs_; }
   /// Fails if it is not the file that was scanned.
   [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
   /// The next bytes of all files in order; empty at the end. Valid until the next call.
@@ -66,6 +67,7 @@ class LocalTree {
   [[nodiscard]] LinkRules::Action judge_link(const std::string& relative) const;
   /// Fails if the link leads nowhere, or to a directory from which the scan would come back to it.
   [[nodiscard]] mirror::ModelResult<void> check_followable(const std::string& relative) const;
+  [[nodiscard]] bool is_excluded(const std::string& relative);
   [[nodiscard]] bool is_left_out(const std::string& relative, const struct stat& status);
   /// Reads the file again.
   [[nodiscard]] bool has_same_bytes(const mirror::TreeEntry& entry) const;
@@ -75,7 +77,8 @@ class LocalTree {
 
   std::string root_;
   LinkRules rules_;
-  mirror::ModelFilter filter_;
+  std::vector<std::string> exclude_;
+  std::vector<std::string> unused_globs_;
   std::vector<std::string> own_output_;
   std::vector<std::string> closed_;
   std::map<std::string, LinkRules::Action> links_;

@@ -119,6 +119,10 @@ nlohmann::ordered_json report_tree(const LocalTree& tree, const std::string& pat
       warn(fmt::format("kept {}, which will lead nowhere in a mount: {}", outward_links_text(kept),
                        cause));
   }
+  for (const std::string& glob : tree.unused_globs())
+    print_error("--exclude " + quote_argument(glob) +
+                " matches nothing; a pattern covers the whole path below the top, as '.env' and "
+                "'*/.env' do");
   if (!tree.own_output().empty())
     print_error("left out this command's own output " + first_paths_text(tree.own_output()));
   if (!tree.closed().empty())
@@ -201,9 +205,9 @@ int run_publish(const Options& options, const PublishOptions& publish) {
   release_deleted_links(options);
   const nlohmann::ordered_json report = report_tree(*tree, publish.path);
   const std::string target =
-      fmt::format("/api/v1/publications?what={}&public={}&keep={}&ttl_ms={:.0f}",
+      fmt::format("/api/v1/publications?what={}&public={}&keep={}&ttl_ms={:.0f}&copied={}",
                   mirror::encode_component(name->name), publish.is_public, publish.keep,
-                  std::ceil(publish.ttl_seconds * 1000));
+                  std::ceil(publish.ttl_seconds * 1000), publish.copies > 1);
   std::optional<nlohmann::ordered_json> started;
   const auto upload =
       [&](std::string query,

@@ -120,9 +120,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             content.payload().readers(),
             config.node.data_dir,
             [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
-            [&content](const content::Place& place, const Digest& digest) {
-              return content.provenance().of(digest).has(place);
-            },
+            content.provenance(),
             [this] {
               std::uint64_t bytes = 0;
               for (const auto& [id, worker] : workers_) {
@@ -372,7 +370,8 @@ std::vector<ops::WarmInfo> ContentJobs::warm_infos() const {
   for (const auto& [id, entry] : table_.all()) {
     if (entry.command.verb == Verb::rm || entry.command.verb == Verb::bench) continue;
     const JobProgress& job = *entry.progress;
-    infos.push_back({job.what(), job.at(steady_now()), job.not_cached()});
+    infos.push_back(
+        {job.what(), job.at(steady_now()), job.not_cached(), entry.command.caller.user()});
   }
   return infos;
 }
@@ -421,6 +420,7 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   auto options = warm_options(command, caller, refusal);
   if (!options) return {nullptr, refusal};
   options->is_repair = request.options.is_repair;
+  options->only_lists = request.target && request.target->only_lists();
   if (options->is_repair) options->mount.emplace();
   request.options = *std::move(options);
   if (!request.sources)

@@ -23,6 +23,7 @@ class CoreLoop;
 class LocalBlobs;
 class Mounts;
 class NameTable;
+class ProvenanceStore;
 class PinsDriver;
 class Snapshots;
 
@@ -57,8 +58,7 @@ struct JobDeps {
   std::string data_dir;
   /// For the user: why a blob of this size was downloaded and is not in the cache.
   std::function<std::string(std::uint64_t)> why_not_kept;
-  /// True if the place is known to have delivered all bytes of the blob.
-  std::function<bool(const content::Place&, const Digest&)> has_delivered;
+  ProvenanceStore& provenance;
   /// Calls CacheJob::give_way() of all jobs, and returns the sum.
   std::function<std::uint64_t()> make_copies_give_way;
 

@@ -29,6 +29,7 @@ class CallerTarget final : public JobTarget {
   [[nodiscard]] bool needs(std::size_t file) const override {
     return !mirror::SkippedBlobs::contains(skip_, prefix_, file);
   }
+  [[nodiscard]] bool only_lists() const override { return skip_ == mirror::SkippedBlobs::all; }
   JobStep write(std::size_t file, content::BodyPart part) override {
     return send(Kind::data, file, part);
   }

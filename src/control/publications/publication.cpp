@@ -84,6 +84,14 @@ Snapshot Publication::snapshot(const std::string& name, const Digest& version,
   return made;
 }
 
+SnapshotPtr with_visibility(Snapshot snapshot, bool is_public) {
+  Publication publication = Publication::of(snapshot).value();
+  publication.is_public = is_public;
+  snapshot.scope = publication.encode().media_type;
+  for (auto& [name, value] : snapshot.names) value = publication.encode();
+  return std::make_shared<const Snapshot>(std::move(snapshot));
+}
+
 std::uint64_t file_count_of(const Snapshot& snapshot) {
   return total_of(snapshot, 0).value_or(snapshot.files.size());
 }

@@ -45,6 +45,8 @@ struct Publication {
                                   const content::Piece& shown_blob) const;
 };
 
+/// @pre it is the snapshot of a publication
+[[nodiscard]] SnapshotPtr with_visibility(Snapshot snapshot, bool is_public);
 /// As users count them.
 [[nodiscard]] std::uint64_t file_count_of(const Snapshot& snapshot);
 [[nodiscard]] TreeSpace tree_space_of(const Snapshot& snapshot);

@@ -11,6 +11,12 @@
 
 namespace waggle::node {
 
+bool close_cache(const std::string& data_dir) {
+  return std::ranges::all_of(
+      std::array{"/blobs", "/partial", "/midstates", "/pins"},
+      [&data_dir](const char* folder) { return ::chmod((data_dir + folder).c_str(), 0700) == 0; });
+}
+
 JobStep PublicationBlobs::wait_until_ready() {
   const auto is_ready = [this] { return job_.deps.core.is_ready() && job_.deps.names.is_synced(); };
   const bool is_in_time = co_await job_.blobs.until(is_ready, std::chrono::seconds(30));
@@ -20,11 +26,7 @@ JobStep PublicationBlobs::wait_until_ready() {
 JobStep PublicationBlobs::set_publication(Publication publication) {
   owner_.supply = publication.supply(owner_.name);
   if (publication.is_public) co_return std::nullopt;
-  const std::function<bool()> close = [&root = job_.deps.data_dir] {
-    return std::ranges::all_of(
-        std::array{"/blobs", "/partial", "/midstates", "/pins"},
-        [&root](const char* folder) { return ::chmod((root + folder).c_str(), 0700) == 0; });
-  };
+  const std::function<bool()> close = std::bind_front(close_cache, job_.deps.data_dir);
   const bool is_closed = co_await on_worker(close);
   co_return trouble_if(is_closed ? ""
                                  : "cannot close the cache to other users; waggled must own the "

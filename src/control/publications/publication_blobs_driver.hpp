@@ -8,6 +8,9 @@
 
 namespace waggle::node {
 
+/// Closes the cache's directories to other users. Blocks.
+[[nodiscard]] bool close_cache(const std::string& data_dir);
+
 class PublicationBlobs {
  public:
   using Manifest = std::shared_ptr<const mirror::TreeManifest>;

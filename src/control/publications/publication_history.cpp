@@ -49,9 +49,10 @@ bool has_all_names(NameRecords records, std::uint32_t user) {
 
 Bytes PublishedVersion::encode() const {
   MsgWriter out;
-  out.array(11).bin(publication.manifest.digest.to_wire()).uint(publication.manifest.size);
+  out.array(12).bin(publication.manifest.digest.to_wire()).uint(publication.manifest.size);
   out.uint(publication.sequence).uint(publication.owner).uint(publication.is_public ? 1 : 0);
   out.str(version).uint(bytes).uint(pins_end_ms).uint(keep).bin(publisher.bytes).uint(claimed_ms);
+  out.uint(awaits_copy ? 1 : 0);
   return to_bytes(out.bytes());
 }
 
@@ -65,6 +66,7 @@ std::optional<PublishedVersion> PublishedVersion::decode(ByteView value) {
                         in.uint(),
                         NameRecords::read_node(in),
                         in.uint(INT64_MAX),
+                        in.uint(1) == 1,
                         true};
   if (!in.ok() || !Digest::parse(read.version) ||
       read.publication.manifest.size > mirror::TreeManifest::bytes_max)
@@ -181,23 +183,38 @@ std::string PublicationHistory::admit(PublishedVersion& next, const ops::LocalCa
   return {};
 }
 
-NameChanges PublicationHistory::record(const PublishedVersion& next) const {
+NameChanges PublicationHistory::record(
+    const PublishedVersion& next,
+    const std::function<std::vector<NodeId>(const Digest&)>& holders_of) const {
   WAGGLE_ASSERT(Digest::parse(next.version).has_value());
   const std::string key = key_of(next.publication);
   NameChanges changes{{RecordKind::version, key, next.encode()}};
   changes.insert(changes.end(), removed_.begin(), removed_.end());
-  std::vector<std::string> others;
+  std::vector<Publication> others;
   for (const PublishedVersion& one : all_) {
-    if (one.is_recorded && key_of(one.publication) != key)
-      others.push_back(key_of(one.publication));
+    if (one.is_recorded && key_of(one.publication) != key) others.push_back(one.publication);
   }
   // In a full table, a version takes the place of its name's oldest.
   const bool is_full = records_.count(RecordKind::version) >= NameRecords::versions_max;
   std::size_t kept = others.size() - (is_full && !others.empty() ? 1 : 0);
   if (others.size() >= 2 * recorded_min) kept = recorded_min;
-  for (const std::string& old : std::span(others).subspan(kept))
-    changes.push_back({RecordKind::version, old});
+  std::set<NodeId> served;
+  for (std::size_t i = 0; i < others.size() && kept < others.size(); ++i) {
+    const std::size_t before = served.size();
+    if (holders_of && !is_full)
+      std::ranges::copy(holders_of(others[i].manifest.digest), std::inserter(served, served.end()));
+    if (i >= kept && served.size() == before)
+      changes.push_back({RecordKind::version, key_of(others[i])});
+  }
   return changes;
+}
+
+NameChanges PublicationHistory::note_copy(const Publication& copied) const {
+  const auto found = std::ranges::find(all_, copied, &PublishedVersion::publication);
+  if (found == all_.end() || !found->awaits_copy) return {};
+  PublishedVersion changed = *found;
+  changed.awaits_copy = false;
+  return {{RecordKind::version, key_of(copied), changed.encode()}};
 }
 
 NameChanges PublicationHistory::remove(std::string_view prefix, std::optional<std::uint32_t> user,
@@ -255,6 +272,16 @@ NameChanges PublicationHistory::adopt(const PublishedVersion& own, bool is_newes
   return {{RecordKind::version, key_of(publication), adopted.encode()}};
 }
 
+std::optional<bool> PublicationHistory::changed_visibility(const PublishedVersion& own) const {
+  std::optional<bool> newest;
+  for (const PublishedVersion& one : all_) {
+    if (!is_same_version(one, own)) continue;
+    if (!newest) newest = one.publication.is_public;
+    if (one.publication.is_public != own.publication.is_public) return newest;
+  }
+  return std::nullopt;
+}
+
 bool PublicationHistory::have_pins_ended(const PublishedVersion& own, std::uint64_t now_ms) const {
   if (own.pins_end_ms == 0 || now_ms < own.pins_end_ms) return false;
   // To publish it again can extend the time.
@@ -269,7 +296,7 @@ bool PublicationHistory::is_outdated(const PublishedVersion& own) const {
   std::uint64_t keep = 0;
   for (const PublishedVersion& one : all_) {
     if (one.publication.sequence <= own.publication.sequence || is_same_version(one, own)) break;
-    if (one.publication.owner != own.publication.owner ||
+    if (one.publication.owner != own.publication.owner || one.awaits_copy ||
         !is_held_(one.publication.manifest.digest))
       continue;
     if (newer.empty()) keep = one.keep;

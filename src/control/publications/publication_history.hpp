@@ -16,6 +16,7 @@ struct PublishedVersion {
   std::uint64_t keep = 0;         ///< of `--keep`; 0 if it is not known
   NodeId publisher{};             ///< zero if it is not known
   std::uint64_t claimed_ms = 0;   ///< when the owner took the name; 0 if that was not recorded
+  bool awaits_copy = false;       ///< `--copies` has not made one yet
   bool is_recorded = false;
 
   [[nodiscard]] Bytes encode() const;
@@ -48,7 +49,12 @@ class PublicationHistory {
   [[nodiscard]] std::string admit(PublishedVersion& next, const ops::LocalCaller& caller,
                                   std::optional<std::uint32_t> prefix_owner,
                                   std::uint64_t now_ms) const;
-  [[nodiscard]] NameChanges record(const PublishedVersion& next) const;
+  /// @param holders_of  the other nodes with a manifest; each one's newest version keeps its record
+  [[nodiscard]] NameChanges record(
+      const PublishedVersion& next,
+      const std::function<std::vector<NodeId>(const Digest&)>& holders_of = {}) const;
+  /// A second node has pinned it.
+  [[nodiscard]] NameChanges note_copy(const Publication& copied) const;
   /// For `rm --all`: the versions so far never count again. @param user  nullopt: those of all
   /// owners
   [[nodiscard]] NameChanges remove(std::string_view prefix, std::optional<std::uint32_t> user,
@@ -64,6 +70,8 @@ class PublicationHistory {
   /// Its record, if that is missing. Beyond the short history, only a node's newest version gets
   /// one.
   [[nodiscard]] NameChanges adopt(const PublishedVersion& own, bool is_newest_here) const;
+  /// nullopt unless it was published both as public and as private. Then, whether it is public now.
+  [[nodiscard]] std::optional<bool> changed_visibility(const PublishedVersion& own) const;
   [[nodiscard]] bool have_pins_ended(const PublishedVersion& own, std::uint64_t now_ms) const;
   /// True if live nodes hold as many newer versions as `--keep` asks for.
   [[nodiscard]] bool is_outdated(const PublishedVersion& own) const;

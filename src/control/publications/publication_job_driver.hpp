@@ -23,6 +23,7 @@ struct Upload {
   /// Fills the buffer with the next bytes. False if the caller has given up.
   std::function<boost::asio::awaitable<bool>(MutableByteView)> read{};
   std::uint64_t ttl_ms = 0;  ///< 0: its pins never end
+  bool awaits_copy = false;
   /// Is told how many bytes a node needs that has the previous version.
   std::function<void(std::uint64_t)> on_transfer_bytes{};
 };

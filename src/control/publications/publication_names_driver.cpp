@@ -3,7 +3,10 @@
 
 #include "control/jobs/pins_driver.hpp"
 #include "control/publications/local_versions.hpp"
+#include "control/publications/publication_blobs_driver.hpp"
+#include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 
 namespace waggle::node {
@@ -41,6 +44,25 @@ boost::asio::awaitable<void> PublicationNames::forget(mirror::PublicationName na
   co_await deps_.names.written();
 }
 
+void PublicationNames::set_visibility(SnapshotPtr snapshot, bool is_public) const {
+  Publication publication = Publication::of(*snapshot).value();
+  if (std::exchange(publication.is_public, is_public) != is_public) {
+    snapshot = with_visibility(*snapshot, is_public);
+    if (!is_public)
+      post_task(deps_.workers, [root = deps_.data_dir] { static_cast<void>(close_cache(root)); });
+    deps_.snapshots.add(snapshot);
+  }
+  deps_.mounts.follow_scope(*snapshot);
+  const std::vector<Digest> all = snapshot->blobs();
+  std::set<Digest> blobs(all.begin(), all.end());
+  const LocalVersions local(deps_.snapshots.all(), snapshot->pin.name);
+  for (const auto& [other, its] : local.all()) {
+    if (is_public || !other.is_public) continue;
+    for (const Digest& blob : its->blobs()) blobs.erase(blob);
+  }
+  deps_.provenance.replace(blobs, publication.supply(snapshot->pin.name));
+}
+
 void PublicationNames::end_pins(const PublicationHistory& history, const Snapshot& snapshot) const {
   const cache::PinTable& pins = deps_.pins.table();
   const Digest& first = snapshot.files.front().digest;
@@ -72,6 +94,8 @@ std::vector<mirror::PublicationName> PublicationNames::reconcile(const std::stri
         continue;
       }
       end_pins(history, snapshot);
+      if (const auto is_public = history.changed_visibility(own[i]))
+        set_visibility(local[i].snapshot, *is_public);
       if (!local[i].is_selection() && deps_.snapshots.was_complete(snapshot))
         std::ranges::move(history.adopt(own[i], std::exchange(is_newest, false)),
                           std::back_inserter(changes));

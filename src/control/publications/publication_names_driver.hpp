@@ -18,13 +18,15 @@ class PublicationNames {
   /// Follows `rm` on this node: frees the name if no copy is left. Others may be removing theirs
   /// just now.
   boost::asio::awaitable<void> forget(mirror::PublicationName name) const;
-  /// Records this node's versions, and ends their pins when it is time.
+  /// Records this node's versions, follows their visibility, and ends their pins when it is time.
   /// @param only  a name; empty: all  @return the versions that were removed while this node was
   /// away
   [[nodiscard]] std::vector<mirror::PublicationName> reconcile(const std::string& only = {}) const;
 
  private:
   void end_pins(const PublicationHistory& history, const Snapshot& snapshot) const;
+  /// Opens or closes this node's copy and its mounts.
+  void set_visibility(SnapshotPtr snapshot, bool is_public) const;
 
   const JobDeps& deps_;
 };

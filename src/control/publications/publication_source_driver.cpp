@@ -127,6 +127,9 @@ class PublicationSource final : public JobSource {
   }
 
   boost::asio::awaitable<void> finished() override {
+    if (request_.command.is_copy)
+      job_.deps.names.change(
+          PublicationNames(job_.deps).history(request_.name).note_copy(publication_));
     if (!chosen_.is_recorded && job_.deps.names.has_old_members())
       static_cast<void>(PublicationNames(job_.deps).reconcile(request_.name.name));
     co_return;

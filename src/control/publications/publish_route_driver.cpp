@@ -57,6 +57,7 @@ asio::awaitable<ops::ApiResponse> run_upload(ContentJobs* jobs, mirror::HttpExch
       ttl_ms > INT64_MAX / 2)
     co_return ops::api_error(400, "NOT_BEGUN", "the parameter 'ttl_ms' must be a number");
   upload.ttl_ms = ttl_ms;
+  upload.awaits_copy = request->parameter("copied") == "true";
   std::uint64_t transfer_bytes = 0;
   upload.on_transfer_bytes = [&transfer_bytes](std::uint64_t bytes) { transfer_bytes = bytes; };
   const JobStart job = jobs->publish(command, std::move(upload), gate.callback());

@@ -33,7 +33,8 @@ class UploadSource final : public JobSource {
         upload_(std::move(upload)),
         next_{.publication = {.is_public = upload_.is_public},
               .keep = upload_.keep,
-              .publisher = job.deps.core.distributor().self()} {}
+              .publisher = job.deps.core.distributor().self(),
+              .awaits_copy = upload_.awaits_copy} {}
 
   JobStep resolve(JobVersion* version) override {
     beat();
@@ -117,9 +118,12 @@ class UploadSource final : public JobSource {
 
   // The members know the blobs by now, so none of them takes the version for lost.
   boost::asio::awaitable<void> finished() override {
-    job_.deps.names.change(names_.history(request_.name).record(next_));
+    job_.deps.names.change(names_.history(request_.name)
+                               .record(next_, std::bind_front(&Distributor::holders_of,
+                                                              &job_.deps.core.distributor())));
     const bool is_written = co_await job_.deps.names.written();
     if (!is_written) job_.progress.warn("its record is not on the disk yet; see `waggle doctor`");
+    static_cast<void>(names_.reconcile(request_.name.name));
     upload_.on_transfer_bytes(manifest_.bytes_beyond(previous_.get()) + publication_.manifest.size);
   }
 

@@ -58,6 +58,8 @@ boost::asio::awaitable<content::Holding> VersionFinder::examine(Publication publ
   const JobOutcome unread = co_await read_manifest(publication, &manifest);
   if (unread) co_return std::min(Holding::doubtful, distributor.holding_of(*weakest));
   if (!manifest) co_return holding;  // the job reports that
+  // The caller's directory may be the last copy, which an older version must not replace.
+  if (job_.options.only_lists) co_return holding;
   for (const mirror::TreeBlob& blob : manifest->blobs) {
     if (is_arriving && holding == Holding::whole && !distributor.is_available(blob.whole.digest))
       co_await job_.blobs.announced(blob.whole.digest);
@@ -101,11 +103,12 @@ JobStep VersionFinder::choose(PublishedVersion* chosen) {
     if (job_.core.has_failed() || steady_now() >= end) co_return no_holder_problem;
   }
   if (chosen->publication == versions.front().publication) co_return std::nullopt;
+  if (refusal(chosen->publication)) co_return no_holder_problem;
   // The same files may have been published again, with other times.
   const auto same = names_.history({request_.name.name, chosen->version}).versions(chosen->version);
   if (same.empty() || same.front().publication != versions.front().publication)
     job_.progress.warn("no live node has the newest version, so this is " + chosen->version);
-  co_return refusal(chosen->publication);
+  co_return std::nullopt;
 }
 
 boost::asio::awaitable<void> VersionFinder::learn_skipped(std::optional<Publication> wanted) {

@@ -506,6 +506,18 @@ asio::awaitable<void> Mounts::run_upkeep() {
   is_in_upkeep_ = false;
 }
 
+void Mounts::follow_scope(const Snapshot& snapshot) {
+  for (const std::string& id : table_.follow_scope(snapshot)) {
+    post_task(folders_.ordered(), [tree = folders_.open_tree(id, all().at(id)),
+                                   directory = all().at(id).record.directory] {
+      if (!tree.set_readers())
+        logger(LogModule::cache)
+            .warn("cannot change who may read {}; unmount it", loggable(directory));
+    });
+  }
+  remove_previous_trees();
+}
+
 void Mounts::upkeep() {
   table_.touch_unknown_trees(core_.now());
   make_disk_room(1);

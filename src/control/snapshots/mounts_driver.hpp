@@ -75,6 +75,8 @@ class Mounts {
   /// Deletes trees of released volumes if `bytes` fit onto the disk without them. @return whether
   /// it has
   bool make_disk_room(std::uint64_t bytes);
+  /// See VolumeTable::follow_scope().
+  void follow_scope(const Snapshot& snapshot);
   /// Sweeps, and repairs the files of damaged blobs.
   void upkeep();
 

@@ -171,6 +171,24 @@ bool VolumeTable::release(TimePoint now, const std::string& id, bool is_blind) {
   return true;
 }
 
+std::vector<std::string> VolumeTable::follow_scope(const Snapshot& snapshot) {
+  const auto differs = [&, is_public = Publication::of(snapshot).value().is_public](
+                           const std::vector<SnapshotPtr>& shown) {
+    return !shown.empty() && shown.front()->pin == snapshot.pin &&
+           Publication::of(*shown.front()).value().is_public != is_public;
+  };
+  for (auto& [id, tree] : previous_) tree.is_dropped = tree.is_dropped || differs(tree.snapshots);
+  std::vector<std::string> ids;
+  for (auto& [id, volume] : volumes_) {
+    if (!volume.ready_at || !differs(volume.snapshots)) continue;
+    // Its files may lie in other bundles than those of `snapshot`.
+    volume.snapshots.front() =
+        with_visibility(*volume.snapshots.front(), Publication::of(snapshot)->is_public);
+    ids.push_back(id);
+  }
+  return ids;
+}
+
 void VolumeTable::expect_to_replace(const std::string& id) {
   if (Volume* volume = find(id)) volume->replaces = true;
 }

@@ -109,6 +109,9 @@ class VolumeTable {
                                   const std::vector<SnapshotPtr>& snapshots,
                                   const std::string& site = {});
   void set_ready(TimePoint now, const std::string& id);
+  /// The snapshot's version has become public or private.
+  /// @return the volumes whose rights must follow. Its previous trees end.
+  [[nodiscard]] std::vector<std::string> follow_scope(const Snapshot& snapshot);
   void expect_to_replace(const std::string& id);
   void add_unplanned(const std::string& id, std::uint64_t bytes);
   /// @param kind  see MountRecord  @return nullopt if the volume has ended

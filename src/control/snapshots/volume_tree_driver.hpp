@@ -58,6 +58,9 @@ class VolumeTree {
   [[nodiscard]] std::string label_for_containers() const;
   static void remove(const std::string& root);
 
+  /// Only sets the rights of the root.
+  [[nodiscard]] bool set_readers() const { return set_writable("", false); }
+
  private:
   [[nodiscard]] VolumeLayout read_layout() const;
   /// @param directory  below the root; empty: the root  @return false, with errno set

@@ -167,7 +167,17 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   if (was_overtaken) return;
   if (observed_.size() >= entries_max) observed_.clear();
   observed_.insert_or_assign(tag_text(lookup.request), tag.digest);
-  names_.publish(cluster_name_of(lookup.request), {tag.digest, tag.size, tag.media_type});
+  const std::string name = cluster_name_of(lookup.request);
+  const content::NamedBlob value{tag.digest, tag.size, tag.media_type};
+  // A tag may move back to an older image, and only this says so after a restart of all nodes.
+  if (config_.tags == TagMode::upstream && !config_.lookups->versions(name).empty()) {
+    constexpr auto on_disk = content::SharedLookups::Reach::node;
+    if (now_known && now_known->digest != tag.digest)
+      config_.lookups->keep(name, {tag.digest, tag.size, ""},
+                            on_disk);  // so that its time is renewed
+    config_.lookups->keep(name, value, on_disk);
+  }
+  names_.publish(name, value);
 }
 
 asio::awaitable<void> TagResolver::answer_during_outage(std::shared_ptr<Lookup> lookup,

@@ -40,7 +40,7 @@ struct RegistryClientConfig {
   /// Sees the head of each answer to a tag lookup or a forwarded request. Required.
   HeadObserver on_head;
   /// Where the versions of a tag are found in an outage. Required.
-  const content::SharedLookups* lookups = nullptr;
+  content::SharedLookups* lookups = nullptr;
   content::BlobStore* store = nullptr;
   /// Writes a line to the log. Required.
   std::function<void(const std::string&)> warn;

@@ -54,6 +54,11 @@ bool Provenance::add(const Supplier& supplier) {
   return true;
 }
 
+bool Provenance::replace(const Supplier& supplier) {
+  const auto known = std::ranges::find(suppliers_, supplier.place, &Supplier::place);
+  return known != suppliers_.end() && std::exchange(*known, supplier) != supplier;
+}
+
 bool Provenance::has(const content::Place& place) const {
   return !place.name.empty() && std::ranges::count(suppliers_, place, &Supplier::place) > 0;
 }

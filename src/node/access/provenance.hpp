@@ -43,6 +43,8 @@ class Provenance {
   /// A place that is listed keeps the wider audience and the lesser credential. Beyond
   /// limits::suppliers_per_blob_max the oldest supplier goes. @return true if anything changed
   bool add(const Supplier& supplier);
+  /// Gives a listed place this audience and credential, also narrower ones. @return the same
+  bool replace(const Supplier& supplier);
 
   [[nodiscard]] const std::vector<Supplier>& suppliers() const { return suppliers_; }
   [[nodiscard]] bool empty() const { return suppliers_.empty(); }

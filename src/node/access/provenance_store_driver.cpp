@@ -68,6 +68,13 @@ void ProvenanceStore::add(const Digest& digest, content::Supply supply) {
   lookups_.keep(HubMark::name(digest), HubMark::value(), content::SharedLookups::Reach::cluster);
 }
 
+void ProvenanceStore::replace(const std::set<Digest>& blobs, content::Supply supply) {
+  const Supplier supplier = Supplier::of(std::move(supply), settings_.policy);
+  if (std::ranges::count_if(blobs,
+                            [&](const Digest& blob) { return table_.replace(blob, supplier); }) > 0)
+    journal_.rewrite();
+}
+
 bool ProvenanceStore::is_marked(const Digest& digest) const {
   return lookups_.last(HubMark::name(digest)).has_value();
 }

@@ -6,6 +6,7 @@
 #include "node/access/provenance_table.hpp"
 #include "node/system/journal_driver.hpp"
 
+#include <set>
 #include <string>
 
 namespace waggle::node {
@@ -33,6 +34,8 @@ class ProvenanceStore {
   void add(const Digest& digest, const Supplier& supplier);
   /// The place has delivered the blob, under the present settings.
   void add(const Digest& digest, content::Supply supply);
+  /// The place has changed who may read these blobs.
+  void replace(const std::set<Digest>& blobs, content::Supply supply);
 
   /// Turns the marks that gossip protocol 3 keeps in the name journal into records.
   /// @pre the cache has been scanned

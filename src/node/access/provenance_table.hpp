@@ -23,6 +23,11 @@ class ProvenanceTable {
   [[nodiscard]] const Provenance* find(const Digest& digest) const;
   /// @return true if the record has changed
   bool add(TimePoint now, const Digest& digest, const Supplier& supplier);
+  /// See Provenance::replace(). After a change, the caller rewrites the journal.
+  bool replace(const Digest& digest, const Supplier& supplier) {
+    const auto found = entries_.find(digest);
+    return found != entries_.end() && found->second.provenance.replace(supplier);
+  }
 
   /// Drops the records of blobs that are gone. Does nothing until there have been as many changes
   /// as the last sweep left records, so its cost for each change is constant.

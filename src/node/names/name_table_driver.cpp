@@ -20,7 +20,10 @@ NameTable::NameTable(const boost::asio::any_io_executor& executor, CoreLoop& loo
                 {NameRecords::configure(table_config(config, loop)), AppKind::names,
                  name_records_version},
                 JournalFile(cache::posix_file_ops(), config.node.data_dir,
-                            {"name-records", name_journal_reserve_bytes, true})),
+                            {.name = "name-records",
+                             .reserve_bytes = name_journal_reserve_bytes,
+                             .is_private = true,
+                             .can_start_anew = true})),
       loop_(loop) {
   load();
 }

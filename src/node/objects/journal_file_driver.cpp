@@ -42,6 +42,12 @@ void JournalFile::load(const Reader& read) {
     throw StartError(
         1, path_ + " has a newer format than version " + std::to_string(objects::journal_version) +
                ", which this waggled reads; upgrade waggled to the version that wrote it");
+  if (!summary && folder_.can_start_anew) {
+    (void)ops_.rename(path_, path_ + ".damaged");
+    return logger(LogModule::cache)
+        .error("{} is damaged; this node takes its records from the members and its snapshots",
+               path_);
+  }
   if (!summary)
     throw StartError(1, path_ +
                             " is not an object journal, or its header is damaged; move it away and "

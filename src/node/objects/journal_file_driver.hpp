@@ -19,7 +19,8 @@ struct JournalFolder {
   std::string name = "objects";
   /// Allocated beyond the journal's end, for about 8,000 deletions while the disk is full.
   std::uint64_t reserve_bytes = 768 * limits::KiB;
-  bool is_private = false;  ///< other users may not enter it
+  bool is_private = false;      ///< other users may not enter it
+  bool can_start_anew = false;  ///< a damaged header does not stop waggled
 };
 
 /// Blocking. One call at a time, from any thread.

@@ -26,6 +26,8 @@ class JobTarget {
   [[nodiscard]] virtual JobStep write(std::size_t file, content::BodyPart part) = 0;
   /// Follows each open(), when no other call is running. @param is_complete  all files were written
   [[nodiscard]] virtual JobStep close(bool is_complete) = 0;
+  /// True if it takes no bytes, and only compares the list of files with its own.
+  [[nodiscard]] virtual bool only_lists() const { return false; }
   /// Ends long calls early, because the job has failed.
   virtual void interrupt() {}
 };

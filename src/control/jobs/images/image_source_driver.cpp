@@ -6,6 +6,7 @@
 #include "mirror/oci/image_walk_driver.hpp"
 #include "mirror/oci/oci.hpp"
 #include "mirror/oci/tag_resolver_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
 
 namespace waggle::node {
 
@@ -190,7 +191,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
   /// can claim any digest, so only that shows that it has the blob.
   JobStep prove_origin(const content::BlobRef* blob) {
     const content::Supply supply = blob->origin->supply();
-    if (job_.deps.has_delivered(supply.place, blob->digest)) co_return std::nullopt;
+    if (job_.deps.provenance.of(blob->digest).has(supply.place)) co_return std::nullopt;
     Sha256 hash;
     const JobBlobs::Sink sink = std::bind_front(hash_part, &hash);
     const JobOutcome outcome = co_await job_.blobs.read_origin(blob->origin, blob->policy.protocol,

@@ -92,7 +92,7 @@ def _(context):
     expect_equal(statuses(first, repos[callers], wrong), {401}, "a wrong token")
     expect_equal(http_get(first.huggingface + "/api/whoami-v2", bearer(callers)).status, 200, "a proxied call")
     hub.stop()
-    expect_equal(http_get(file_url(first.huggingface, repos[callers], "new"), bearer(callers)).status, 504, "an outage")
+    expect_equal(http_get(file_url(first.huggingface, repos[callers], "new"), bearer(callers)).status, 404, "an outage")
     digest = "sha256:" + repos[None].files()["model.safetensors"].sha256
     wait_for(lambda: second.api(f"blobs/{digest}"), 10, "gossip has reached the second node")
 

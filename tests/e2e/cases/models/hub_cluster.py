@@ -156,7 +156,9 @@ def _(context):
                  f"{node.name} knows that the file is missing")
         expect_equal(download_hash(file_url(node.huggingface, repo, "vocab.txt")), repo.files()["vocab.txt"].sha256,
                      "a file by its branch")
-        expect_equal(http_get(file_url(node.huggingface, repo, "never-asked.json")).status, 504, "an unknown file")
+        url = file_url(node.huggingface, repo, "never-asked.json")
+        wait_for(lambda url=url: http_get(url).status == 404, 10, "a file that the cached tree lacks")
+        expect_equal(http_get(f"{node.huggingface}/org/unknown/resolve/main/a").status, 504, "an unknown repository")
 
 
 @case("a moved branch is seen after huggingface.revalidate, and only its new files are fetched")

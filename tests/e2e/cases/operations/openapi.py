@@ -102,7 +102,8 @@ def check_publication(node, proxy):
     answer = http_request("POST", f"{proxy.url}/api/v1/publications?what=waggle://a", body=body)
     version = hashlib.sha256(f"0 a\0{hashlib.sha256(b'hi').hexdigest()}\0".encode()).hexdigest()
     expected = {"name": "waggle://a", "version": f"sha256:{version}", "bytes": 2, "files": 1}
-    expect_equal(json.loads(answer.body), expected, "the publication")
+    published = json.loads(answer.body)
+    expect_equal((published.pop("transfer_bytes") > 2, published), (True, expected), "the publication")
     target = "/api/v1/publications?what=waggle://a"
     expect(b"\x03\0\0\0\0\x02\0\0\0hi" in http_get(proxy.url + target).body, "no frame has the file's bytes")
     expect_equal(http_get(node.ops + target).status, 404, "the download over TCP")

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import random
+import shutil
 import subprocess
 import urllib.parse
 
@@ -118,6 +119,7 @@ class History:
         """Of the names and the tag. A copy that it fetches is removed again."""
         found = []
         for name in NAMES:
+            shutil.rmtree(f"{node.home}/copy", ignore_errors=True)
             done = node.waggle("--json", "get", name, "-o", f"{node.home}/copy")
             found.append(json.loads(done.stdout)["version"] if done.returncode == 0 else None)
             if found[-1] in self.versions[name] and node not in self.versions[name][found[-1]]:

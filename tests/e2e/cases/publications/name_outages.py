@@ -115,3 +115,17 @@ def _(context):
     newer = repo.commit({**model_files(), "onnx/new": os.urandom(9)})
     run(node, "warm", MODEL)
     expect_equal(run_json(node, "mount", f"{MODEL}/onnx", place, "--offline")["version"], newer, "the commit")
+
+
+@case("a tag that has moved back stays there after a restart of all nodes")
+def _(context):
+    registry, good = mock_with_image(context)
+    nodes = context.cluster(registry, 2).nodes
+    run(nodes[0], "warm", "--pin", TAG)
+    new_image(context, registry)
+    run(nodes[1], "warm", "--pin", TAG)
+    registry.push(good)
+    expect_equal(resolved(nodes[0], good), good.top.digest, "the tag")
+    registry.filters.append(refuse)
+    restart(nodes)
+    wait_for(lambda: all(resolved(node, good) == good.top.digest for node in nodes), 20, "the earlier image")

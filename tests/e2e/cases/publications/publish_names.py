@@ -6,7 +6,9 @@ import pwd
 import shutil
 
 from harness.cases import case, expect, expect_equal
+from harness.clients import HOST, http_get
 from harness.image import MIB
+from harness.mock_pulls import mock_with_image
 from harness.mock_registry import MockRegistry
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import User, describe_tree, open_to_users, write_tree
@@ -171,3 +173,61 @@ def _(context):
     run(node, "umount", "--user", "1001")
     expect_equal([mount["user"] for mount in run_json(node, "mount")["mounts"]], [1002], "the mounts")
     expect(not os.path.lexists(f"{alice.home}/a"), "the link stays")
+
+
+@case("a version that is published again as private closes its mounts and blobs, and opens them again as public")
+def _(context):
+    _, nodes, alice, bob = start_with_users(context, 2)
+    source = step(context)
+    alice.run(nodes[0], "publish", source, NAME, "--public")
+    for node in nodes:
+        bob.run(node, "mount", NAME, node.name)
+    path = f"/v2/any/blobs/sha256:{describe_tree(source)['weights'][0]}?ns={HOST}"
+
+    def are_open():
+        return {bob.execute("test", "-r", f"{node.name}/weights").returncode == 0 for node in nodes} | {
+            http_get(node.mirror + path).status == 200 for node in nodes}
+    expect_equal(are_open(), {True}, "at first")
+    alice.run(nodes[0], "publish", source, NAME)
+    wait_for(lambda: are_open() == {False}, 30, "it is closed", 0.3)
+    restart(nodes)
+    expect_equal(are_open(), {False}, "after a restart")
+    alice.run(nodes[0], "publish", source, NAME, "--public")
+    wait_for(lambda: are_open() == {True}, 30, "it is open", 0.3)
+
+
+@case("after many lost versions the one that a node has left is found, and get keeps a directory that has the newest")
+def _(context):
+    _, (publisher, holder, other), _, _ = start_with_users(context, 3)
+    left = run_json(publisher, "publish", step(context), NAME, "--nodes", holder.name)["version"]
+    for _ in range(18):
+        newest = run_json(publisher, "publish", step(context, 9), NAME)["version"]
+    for node in (publisher, other):
+        run(node, "get", NAME, "-o", context.scratch.dir("copy"))
+    publisher.stop()
+    expect_equal([run_json(other, "get", NAME, "-o", context.scratch.dir(place))["version"] for place in ("new", "copy")],
+                 [left, newest], "the versions")
+
+
+@case("a version whose --copies has failed does not end the last copy's pin, and a node starts without its journal's header")
+def _(context):
+    _, (first, second), alice, _ = start_with_users(context, 2)
+    second.change_config({"cache": {"max_user_bytes": "2MiB"}})
+    restart([first, second])
+    copied = alice.json(first, "publish", step(context), NAME, "--copies", "2")["version"]
+    alice.run(first, "publish", step(context, 3 * MIB), NAME, "--copies", "2", "--keep", "1", status=1)
+    second.stop()
+    os.truncate(f"{second.config['node']['data_dir']}/name-records/journal", 0)
+    restart([first, second])
+    run(second, "publish", step(context), "waggle://brief", "--ttl", "1s")
+    wait_for(lambda: pinned_versions(second) == [copied], 30, "only the other pin has ended", 0.3)
+
+
+@case("under access: challenge a user's warm of an image ends with its own result")
+def _(context):
+    registry, _ = mock_with_image(context)
+    cluster = context.idle_cluster(registry, 1, {"mirror": {"access": "challenge"}})
+    open_to_users(context.scratch, cluster.nodes)
+    (node,), alice = cluster.start().nodes, User(context.scratch, 1001)
+    expect(alice.json(node, "warm", f"{HOST}/team/app:v1")["size"] > 0, "nothing was cached")
+    alice.run(node, "warm", f"{HOST}/team/app:mistyped", status=1)

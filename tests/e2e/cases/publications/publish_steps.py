@@ -76,7 +76,7 @@ def _(context):
     os.mkfifo(f"{source}/pipe")
     log = pathlib.Path(source, "slurm-1.out")
     with log.open("w") as output:
-        subprocess.run([program("waggle"), "--api", node.socket, "publish", ".", NAME, "--public", "--exclude", ".git",
+        subprocess.run([program("waggle"), "--api", node.socket, "publish", ".", NAME, "--public", "--exclude", "./.git",
                         "--exclude", "*__pycache__/", "--exclude", "pipe"], cwd=source, stdout=output, stderr=output, check=True)
     expect_equal(set(mounted(context, node)), {".env", "a"}, "the entries")
     expect("cannot read here ('.env')" in log.read_text() and " in 1 file;" in log.read_text(), log.read_text())
