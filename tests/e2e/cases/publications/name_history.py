@@ -3,19 +3,18 @@
 import concurrent.futures
 import http.client
 import json
-import os
 import random
 import shutil
-import subprocess
 import urllib.parse
 
-from harness.cases import Skip, expect, expect_equal, long_case
+from harness.cases import expect, expect_equal, long_case
 from harness.clients import HOST, http_request
+from harness.history.partition import Partitions
 from harness.mock_hub import MockHub
 from harness.mock_pulls import new_image
 from harness.mock_registry import MockRegistry
 from harness.needs import needs_programs
-from harness.operations.commands import restart, run, run_json
+from harness.operations.commands import run, run_json
 from harness.operations.trees import User, open_to_users, write_tree
 from harness.process import wait_for
 
@@ -27,13 +26,14 @@ NAMES, FLOOD_NAMES = ("waggle://a", "waggle://b"), 50_000
 class History:
     def __init__(self, context, seed):
         self.context, self.dice = context, random.Random(seed)
+        self.network = Partitions(context.scratch)
         self.registry, self.hub = MockRegistry(context.scratch), MockHub(context.scratch)
         self.nodes = context.idle_cluster(self.registry, 4, self.hub.config()).nodes
         open_to_users(context.scratch, self.nodes)
         for node in self.nodes:
             node.change_config({"cluster": {"join": [other.address for other in self.nodes]}})
         self.users = [User(context.scratch, uid) for uid in (1001, 1002)]
-        self.up, self.cut = [node.start() for node in self.nodes[:3]], None
+        self.up, self.cut = [self.network.start(node) for node in self.nodes[:3]], None
         self.versions = {name: {} for name in NAMES}  # oldest first, each with its holders
         self.owners, self.brief, self.pins = {}, set(), []
         self.registry.filters.append(refuse)
@@ -76,27 +76,24 @@ class History:
             self.up.remove(node)
 
     def join(self, _node):
-        self.up += [node.start() for node in self.nodes if node not in self.up]
+        self.up += [self.network.start(node) for node in self.nodes if node not in self.up]
 
     def partition(self, node):
         """Cuts the node off, or heals the cut."""
-        rules = "delete table ip cut"
-        if not self.cut:
-            if len(self.up) == 1:
-                return
-            others = ", ".join(other.address for other in self.nodes if other is not node)
-            rules = (f"table ip cut {{ chain in {{ type filter hook input priority 0; "
-                     f"ip saddr {node.address} ip daddr {{ {others} }} drop; "
-                     f"ip daddr {node.address} ip saddr {{ {others} }} drop; }}; }}")
-        subprocess.run(["nft", rules], check=True)
-        self.cut = None if self.cut else node
+        if self.cut:
+            self.network.heal()
+            self.cut = None
+        elif len(self.up) > 1:
+            self.network.cut(node)
+            self.cut = node
 
     def restart_all(self, node):
         if self.cut:
             self.partition(node)
         for other in self.up:
             other.kill9()
-        restart(self.dice.sample(self.up, len(self.up)))
+        for other in self.dice.sample(self.up, len(self.up)):
+            self.network.start(other)
 
     def flood(self, node):
         """A file of a branch leaves a name for the branch and one for the commit."""
@@ -173,6 +170,4 @@ for seed in range(1, 21):
     @long_case(f"connected nodes agree, removed versions stay away, and owners stay: seed {seed}")
     def _(context, seed=seed):
         needs_programs("nft")
-        if os.readlink("/proc/self/ns/net") == os.readlink(f"/proc/{os.getppid()}/ns/net"):
-            raise Skip("needs a network namespace of its own")
         History(context, seed).play(floods=seed % 5 == 0)
