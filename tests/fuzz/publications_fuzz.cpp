@@ -1,8 +1,8 @@
-// The input is tried as a manifest, a record or frame of a delta, a publication's value and name,
-// and a host list.
+// The input is tried as a manifest, a record or frame of a delta, a publication's value, name
+// and name record, and a host list.
 #include "base/host_list.hpp"
 #include "control/publications/delta.hpp"
-#include "control/publications/publication.hpp"
+#include "control/publications/publication_history.hpp"
 #include "target.hpp"
 
 #include <algorithm>
@@ -64,6 +64,9 @@ void run(ByteView bytes) {
            "a delta undoes itself");
   if (const auto value = node::Publication::decode({Digest(), 1, text}))
     expect(node::Publication::decode(value->encode()) == value, "a value survives a round trip");
+  if (const auto version = node::PublishedVersion::decode(bytes))
+    expect(node::PublishedVersion::decode(version->encode()).value().encode() == version->encode(),
+           "a name record survives a round trip");
   if (const auto name = mirror::PublicationName::parse(text))
     expect(mirror::PublicationName::parse(name->to_string()).has_value(),
            "a name can be read again");
@@ -89,6 +92,7 @@ std::vector<Bytes> seeds() {
           record.frame,
           delta,
           shifted,
+          node::PublishedVersion{{{Digest(), 1}, 1, 7, true}, Digest().to_string()}.encode(),
           bytes_of("0000000000000001 7 public"),
           bytes_of("waggle://a/b@0123456789ab"),
           bytes_of("r[1-2]n[01,10-11]")};

@@ -3,6 +3,8 @@
 
 #include "http/error.hpp"
 #include "unit/http/client/upstream_client.hpp"
+#include "unit/mirror/memory_lookups.hpp"
+#include "unit/mirror/memory_source.hpp"
 
 #include <doctest/doctest.h>
 
@@ -42,7 +44,7 @@ struct TagFixture {
         }),
         client(config_for(server)),
         resolver(client.context.get_executor(), client.driver, names,
-                 {mode, 60s, true, [](const auto&) {},
+                 {mode, true, [](const auto&) {}, &lookups, &store,
                   [this](const std::string& line) { warnings.push_back(line); }}) {}
 
   Result<ResolvedTag> resolve() {
@@ -59,6 +61,8 @@ struct TagFixture {
   ScriptedServer server;
   Client client;
   MemoryNames names;
+  MemoryLookups lookups;
+  MemorySource store;
   std::vector<std::string> warnings;
   TagResolver resolver;
 };
