@@ -395,8 +395,9 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   const auto fallback = [&] {
     return question.is_forced ? std::nullopt : last_known(route, caller);
   };
-  // A slow Hub is still right, so it gets most of a client's 10 s, unless it has just failed.
-  const Duration hub_time = std::chrono::seconds(lookups_.is_hub_failing() ? 1 : 6);
+  // A slow Hub is still right, so it is waited for, unless it has just failed.
+  const Duration hub_time =
+      lookups_.is_hub_failing() ? std::chrono::seconds(1) : StoredListings::hub_wait_max;
   const bool has_fallback = fallback().has_value();
   if (has_fallback) patience = std::min(patience, hub_time);
   answer = co_await ask_hub(route, caller, question, patience, has_fallback);
@@ -452,7 +453,7 @@ void HubClient::warn_stale(const HubRoute& route, const std::string& cause) {
 std::optional<Duration> HubClient::wait_before_listing(const HubRoute& route,
                                                        const HubCaller& caller) {
   if (route.call == "commits" || listings_.find(route, caller).empty()) return std::nullopt;
-  return listings_.take_wait(steady_now(), lookups_.answered_at());
+  return listings_.take_wait(steady_now(), lookups_.answered_at(), lookups_.answer_time());
 }
 
 void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRoute& route,

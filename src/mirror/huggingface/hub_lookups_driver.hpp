@@ -59,6 +59,8 @@ class HubLookups {
   [[nodiscard]] bool is_hub_failing() const;
   /// When the Hub last answered this node, or another one in its place.
   [[nodiscard]] TimePoint answered_at() const { return answered_at_; }
+  /// How long its recent answers took, at worst.
+  [[nodiscard]] Duration answer_time() const { return answer_time_; }
   void note_answered();
 
  private:
@@ -77,6 +79,7 @@ class HubLookups {
   std::map<std::string, std::shared_ptr<Flight>> flights_;
   std::optional<TimePoint> failed_at_;
   TimePoint answered_at_{};
+  Duration answer_time_{};
 };
 
 }  // namespace waggle::mirror

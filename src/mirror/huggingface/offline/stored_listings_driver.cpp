@@ -177,9 +177,9 @@ void StoredListings::note_public(const HubRoute& route, const HubCaller& caller)
   }
 }
 
-Duration StoredListings::take_wait(TimePoint now, TimePoint answered_at) {
+Duration StoredListings::take_wait(TimePoint now, TimePoint answered_at, Duration answer_time) {
   if (!failed_at_ || answered_at > *failed_at_ || now - *failed_at_ > outage_known_for)
-    return listing_wait;
+    return std::clamp<Duration>(2 * answer_time, listing_wait, hub_wait_max);
   if (now - tried_at_ < outage_retry_period) return Duration::zero();
   tried_at_ = now;
   return outage_wait;

@@ -26,6 +26,8 @@ class StoredListings {
  public:
   /// In place of a caller's scope, for a repository that is neither private nor gated.
   static constexpr const char* public_scope = "public";
+  /// For a request that has a fallback: most of a client's 10 s.
+  static constexpr Duration hub_wait_max = std::chrono::seconds(6);
 
   /// @param shared, store  must outlive the object
   StoredListings(std::string hub_url, content::SharedLookups& shared, content::BlobStore& store)
@@ -65,7 +67,8 @@ class StoredListings {
 
   /// How long the next request waits for the Hub. During an outage only one in a while waits at
   /// all. @param answered_at  when the Hub last answered any request
-  [[nodiscard]] Duration take_wait(TimePoint now, TimePoint answered_at);
+  /// @param answer_time  of its recent answers: a slow Hub is not a dead one
+  [[nodiscard]] Duration take_wait(TimePoint now, TimePoint answered_at, Duration answer_time);
   /// The Hub has failed, or has not answered within that time.
   void note_failure(TimePoint now) { failed_at_ = tried_at_ = now; }
 

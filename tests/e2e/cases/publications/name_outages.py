@@ -62,6 +62,18 @@ def _(context):
     expect_equal(resolved(node, moved), moved.top.digest, "the tag")
 
 
+@case("a Hub that is known to be slow is waited for")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    node, = start_nodes(context, hub, hub.config(revalidate="1ms"), {})
+    run(node, "warm", "--pin", MODEL)
+    hub.filters.append(lambda request, proceed: time.sleep(2.5) or proceed(request))
+    expect_equal(status_of(node, hub.add("org/other", model_files()), "config.json"), 200, "another model")
+    moved = repo.commit(model_files())
+    expect_equal(commit_of(node, repo), moved, "the branch")
+
+
 @case("the order of a branch's pins outlasts a restart, and a pin of a few files gives way to a whole one")
 def _(context):
     hub = MockHub(context.scratch)
