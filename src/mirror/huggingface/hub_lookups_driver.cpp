@@ -149,7 +149,8 @@ asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_pt
                           error == MirrorError::protocol;
     if (!may_pass || backoff.is_exhausted()) {
       failed_at_ = steady_now();
-      if (!error) note_answered();
+      // Bytes that contradict a kept hash are an answer too: the hash must be asked for again.
+      if (!error || error == MirrorError::rejected) note_answered();
       co_return answer;
     }
     co_await sleep_for(backoff.next_delay());
