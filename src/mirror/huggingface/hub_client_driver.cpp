@@ -2,6 +2,7 @@
 #include "mirror/huggingface/hub_client_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_origin_driver.hpp"
@@ -547,7 +548,8 @@ asio::awaitable<std::optional<HubRecord>> HubClient::known_absence(HubRoute file
     file = file.at(head->commit);
   }
   const auto tree = co_await cached_tree(file, caller);
-  if (!tree || tree->entries.empty() || tree->entries.contains(file.path)) co_return std::nullopt;
+  if (!tree || tree->entries.empty() || tree->entries.contains(percent_decoded(file.path)))
+    co_return std::nullopt;
   HubRecord absent;
   absent.status = 404;
   absent.commit = file.revision;

@@ -74,6 +74,18 @@ def _(context):
     expect_equal(commit_of(node, repo), moved, "the branch")
 
 
+@case("in an outage, a listed file whose name needs escaping is not reported as absent")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", {"config.json": b"{}", "a b.txt": b"text"})
+    node, = start_nodes(context, hub, hub.config(), {})
+    tree = f"{node.huggingface}/api/models/org/model/tree/{commit_of(node, repo)}?recursive=true&expand=false"
+    expect_equal(http_request("GET", tree).status, 200, "the listing")
+    hub.stop()
+    wait_for(lambda: status_of(node, repo, "absent") == 404, 20, "the listing answers")
+    expect_equal(status_of(node, repo, "a b.txt"), 504, "a file that exists")
+
+
 @case("the order of a branch's pins outlasts a restart, and a pin of a few files gives way to a whole one")
 def _(context):
     hub = MockHub(context.scratch)
