@@ -15,12 +15,15 @@
 
 namespace waggle::transfer {
 
-ConnectRace::ConnectRace(const boost::asio::any_io_executor& executor, DialPlan plan)
-    : plan_(std::move(plan)), wake_(executor) {}
+ConnectRace::ConnectRace(const boost::asio::any_io_executor& executor, DialPlan plan,
+                         AddressSource advertised)
+    : plan_(std::move(plan)), advertised_(std::move(advertised)), wake_(executor) {}
 
 boost::asio::awaitable<boost::system::result<ConnectRace::Winner>> ConnectRace::run() {
-  const std::size_t count = plan_.addresses.size();
-  const TimePoint deadline = steady_now() + plan_.timeout;
+  constexpr Duration address_check_interval = std::chrono::milliseconds(50);
+  std::vector<Endpoint> known = advertised_ ? advertised_() : plan_.addresses;
+  std::size_t count = plan_.addresses.size();
+  TimePoint deadline = steady_now() + plan_.timeout;
   TimePoint next_at{};
   while (!is_over_ && !winner_ && failures_ < count && steady_now() < deadline) {
     if (sockets_.size() < count && (failures_ == sockets_.size() || steady_now() >= next_at)) {
@@ -29,8 +32,13 @@ boost::asio::awaitable<boost::system::result<ConnectRace::Winner>> ConnectRace::
       continue;
     }
     const TimePoint due = sockets_.size() < count ? std::min(next_at, deadline) : deadline;
-    wake_.expires_after(due - steady_now());
+    wake_.expires_after(std::min(due - steady_now(), address_check_interval));
     co_await wake_.async_wait(no_throw);
+    if (!is_over_ && advertised_ && add_new_addresses(known)) {
+      count = plan_.addresses.size();
+      next_at = {};
+      deadline = steady_now() + plan_.timeout;
+    }
   }
   boost::system::result<Winner> result = make_error_code(TransferError::unreachable);
   if (winner_ && !is_over_) {
@@ -40,6 +48,16 @@ boost::asio::awaitable<boost::system::result<ConnectRace::Winner>> ConnectRace::
   }
   cancel();
   co_return result;
+}
+
+bool ConnectRace::add_new_addresses(std::vector<Endpoint>& known) {
+  auto position = std::ssize(sockets_);
+  for (const Endpoint& address : advertised_()) {
+    if (std::ranges::count(known, address) > 0) continue;
+    known.push_back(address);
+    plan_.addresses.insert(plan_.addresses.begin() + position++, address);
+  }
+  return position > std::ssize(sockets_);
 }
 
 void ConnectRace::cancel() {

@@ -12,8 +12,10 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace waggle::transfer {
 
@@ -25,7 +27,12 @@ class ConnectRace : public std::enable_shared_from_this<ConnectRace> {
     Endpoint address;
   };
 
-  ConnectRace(const boost::asio::any_io_executor& executor, DialPlan plan);
+  using AddressSource = std::function<std::vector<Endpoint>()>;
+
+  /// @param advertised  may be empty. An address that appears in it during the race is tried at
+  /// once, because the peer has probably left the others.
+  ConnectRace(const boost::asio::any_io_executor& executor, DialPlan plan,
+              AddressSource advertised = {});
 
   /// Once. Fails with the last address's error, or with TransferError::unreachable after the
   /// plan's timeout or cancel().
@@ -34,9 +41,12 @@ class ConnectRace : public std::enable_shared_from_this<ConnectRace> {
 
  private:
   void try_next();
+  /// @param known  gets the new addresses too @return true if there is one
+  bool add_new_addresses(std::vector<Endpoint>& known);
   void attempt_ended(std::size_t index, boost::system::error_code error);
 
   DialPlan plan_;
+  AddressSource advertised_;
   std::deque<boost::asio::ip::tcp::socket> sockets_;  ///< one for each address tried so far
   boost::asio::steady_timer wake_;
   std::size_t failures_ = 0;

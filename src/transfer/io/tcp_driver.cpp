@@ -521,7 +521,10 @@ asio::awaitable<void> TcpDriver::Core::run_dial([[maybe_unused]] Self self, Dial
 asio::awaitable<error_code> TcpDriver::Core::try_addresses(Dial* dial) {
   error_code error = TransferError::unreachable;
   while (error && !stopped_ && !dial->plan.addresses.empty()) {
-    const auto race = std::make_shared<ConnectRace>(executor_, dial->plan);
+    ConnectRace::AddressSource advertised;
+    if (callbacks_.addresses_of && dial->reason != DialFor::join)
+      advertised = std::bind_front(callbacks_.addresses_of, dial->expected);
+    const auto race = std::make_shared<ConnectRace>(executor_, dial->plan, std::move(advertised));
     races_.insert(race);
     auto winner = co_await race->run();
     races_.erase(race);
