@@ -155,6 +155,7 @@ def _(context):
     run(first, "publish", step(context, 3 * MIB), "waggle://other", "--all")
     run(first, "unpin", "waggle://other")
     before = cached(second)
+    expect(before, "no blob is listed")
     for _ in range(12):
         run(first, "publish", step(context, 3 * MIB), NAME)
         mounted(context, second)

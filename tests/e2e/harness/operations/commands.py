@@ -5,6 +5,7 @@ import subprocess
 
 from ..cases import expect_equal
 from ..cluster import merged, program
+from ..lan import unix_get
 from ..process import program_environment, stop_daemons, wait_for
 
 
@@ -41,7 +42,9 @@ def run_json(node, *words, **options):
 
 
 def cached(node, field="complete"):
-    return {blob["digest"].removeprefix("sha256:") for blob in node.api("blobs")["blobs"] if blob[field]}
+    """By the socket, because the ops port hides the blobs of publications."""
+    blobs = json.loads(unix_get(node.socket, "/api/v1/blobs").body)["blobs"]
+    return {blob["digest"].removeprefix("sha256:") for blob in blobs if blob[field]}
 
 
 def hashes(repo, revision="main"):
