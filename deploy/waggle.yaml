@@ -77,6 +77,8 @@ huggingface:
   tls_key: ""
   access: open                  # open: loopback callers without a token use the node's | challenge: every caller needs its own
   revalidate: 5s                # how long the cluster caches the commit of a branch or tag
+  xet: true                     # serve the xet protocol to clients that gain by it
+  xet_hosts: []                 # also offer it at these values of the Host header, such as a name with https or another port
 
 objects:
   bind: ["127.0.0.1:30006"]     # the S3 API; [] turns it off

@@ -111,7 +111,8 @@ def runai(endpoint: str, directory: str, words: list[str]) -> Download:
 def main() -> None:
     kind, endpoint, directory, *words = sys.argv[1:]
     clients: dict[str, Callable[[str, str, list[str]], Download]] = {
-        "command": command, "curl": curl, "hub": hub, "boto3": boto3, "ranges": shuffled_ranges, "crt": crt, "runai": runai}
+        "command": command, "curl": curl, "hub": hub, "xet": hub,
+        "boto3": boto3, "ranges": shuffled_ranges, "crt": crt, "runai": runai}
     download = clients[kind](endpoint, directory, words)
     print("ready", flush=True)
     time.sleep(float(input()))

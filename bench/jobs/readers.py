@@ -25,8 +25,7 @@ from harness.s3_client import S3Client
 MIRROR, HUB_PORT, S3_PORT = (f"http://127.0.0.1:{port}" for port in (30000, 30002, 30006))
 ENVIRONMENT = {"AWS_ACCESS_KEY_ID": STORE_KEYS.access, "AWS_SECRET_ACCESS_KEY": STORE_KEYS.secret, "no_proxy": "*",
                "AWS_EC2_METADATA_DISABLED": "true", "AWS_DEFAULT_REGION": "us-east-1", "AWS_CONFIG_FILE": os.devnull,
-               "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "HF_HUB_DISABLE_XET": "1", "HF_HUB_DISABLE_PROGRESS_BARS": "1",
-               "HF_HUB_DISABLE_TELEMETRY": "1"}
+               "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "HF_HUB_DISABLE_PROGRESS_BARS": "1", "HF_HUB_DISABLE_TELEMETRY": "1"}
 # A bind mount would end with the mount namespace of `ip netns exec`.
 WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")
 Read = tuple[int, range]  # a file's number, and a range of its bytes
@@ -48,7 +47,7 @@ def _python_for(client: str) -> str:
         return f"{ROOT}/.deps/streamers/bin/python"
     if client in ("boto3", "ranges"):
         return str(tool("python"))
-    return f"{ROOT}/.deps/hub/2/bin/python" if client == "hub" else sys.executable
+    return f"{ROOT}/.deps/hub/2/bin/python" if client in ("hub", "xet") else sys.executable
 
 
 def _next_line(client: Any) -> bytes:
@@ -70,6 +69,8 @@ class Readers:
         direct, local = {"registry": (rack.web, MIRROR), "url": (rack.web, f"{MIRROR}/blobs/{rack.web}"),
                          "hub": (rack.hub, HUB_PORT), "s3": (rack.store, S3_PORT), "publication": ("", "")}[row.source]
         self._endpoint = direct if is_direct else local
+        # The mock Hub's own xet store is too slow to be a reference.
+        self._environment = {**clean_environment(), **ENVIRONMENT, "HF_HUB_DISABLE_XET": str(is_direct or row.client != "xet")}
 
     def reads(self, rank: int, ranks: int) -> list[Read]:
         return [(number, span) for number, file in enumerate(self._files) for span in self._row.pattern(file.size, rank, ranks)]
@@ -96,7 +97,7 @@ class Readers:
             case "command":
                 socket = f"{self._rack.scratch.dir(host.name)}/waggle.sock"
                 return [program("waggle"), "--api", socket, "get", PUBLISHED, "-o", directory]
-            case "hub":
+            case "hub" | "xet":
                 return [MODEL]
             case "runai":
                 return [f"{BUCKET}/model/0", str(self._files[0].size)]
@@ -118,7 +119,7 @@ class Readers:
             running: list[Any] = [stack.enter_context(subprocess.Popen(
                 ["ip", "netns", "exec", host.namespace, *words, directory, *self._arguments(host, directory, reads)],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
-                env={**clean_environment(), **ENVIRONMENT, "HF_HOME": f"{directory}/.home"})) for host, directory, reads in plans]
+                env={**self._environment, "HF_HOME": f"{directory}/.home"})) for host, directory, reads in plans]
             for client in running:
                 _next_line(client)
 

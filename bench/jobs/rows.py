@@ -52,6 +52,7 @@ WHOLE = {
     "image": IMAGE,
     "image-staggered": replace(IMAGE, start_gap=1),
     "model": MODEL,
+    "model-xet": replace(MODEL, client="xet", versus=MODEL, goals={"time_ratio": 1, "copies_max": 1.05}),
     "model-warm": replace(MODEL, warm="new"),
     "model-held": replace(MODEL, warm="held"),
     "s3": OBJECTS,

@@ -106,6 +106,8 @@ class KeyBinder {
     add("huggingface.tls_cert", path(huggingface.tls_cert, typed_));
     add("huggingface.tls_key", path(huggingface.tls_key, typed_));
     add("huggingface.revalidate", duration(huggingface.revalidate));
+    add("huggingface.xet", flag(huggingface.xet));
+    add("huggingface.xet_hosts", words(huggingface.xet_hosts));
   }
 
   void add_objects(Config::Objects& objects, BucketConfig& bucket, GrantConfig& grant) {

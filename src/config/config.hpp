@@ -129,6 +129,8 @@ struct Config {
     std::string token_file;
     std::vector<std::string> allow;
     Duration revalidate = std::chrono::seconds(5);
+    bool xet = true;
+    std::vector<std::string> xet_hosts;
   } huggingface;
   struct Objects : TlsListener {
     Objects() : TlsListener{"objects", "the S3 API", {"127.0.0.1:30006"}} {}

@@ -1,15 +1,13 @@
 // Sending a blob, or a range of it, and counting what was sent.
 #include "content/blob_answer_driver.hpp"
 
-#include "base/io/descriptor_driver.hpp"
 #include "base/limits.hpp"
+#include "content/held_parts_driver.hpp"
 #include "content/ready_file_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <algorithm>
 #include <vector>
-
-#include <fcntl.h>
 
 namespace waggle::mirror {
 namespace {
@@ -76,8 +74,8 @@ content::Async<content::BodyPart> next_for_client(HttpExchange* exchange,
       exchange, reader, patience, [=](content::Deadline by) { return reader->next(rest, by); });
 }
 
-/// Parts that stay valid while their reader goes on.
-class HeldParts {
+/// A short body that is read completely before it is sent.
+class GatheredBody {
  public:
   /// Reads all of the range. The last part is not copied, so the reader must not be used again.
   content::Async<void> gather(HttpExchange* exchange, content::BlobReader* reader,
@@ -85,26 +83,23 @@ class HeldParts {
     for (;;) {
       const auto read = co_await next_for_client(exchange, reader, patience, rest);
       if (!read) co_return read.error();
-      content::BodyPart& part = parts_.emplace_back(*read);
-      if (part.size == rest.size()) co_return Result<void>();
-      if (part.descriptor < 0) {
-        part.memory = copies_.emplace_back(to_bytes(part.memory));
-      } else {
-        part.descriptor = files_.emplace_back(::fcntl(part.descriptor, F_DUPFD_CLOEXEC, 0)).get();
-        if (part.descriptor < 0) co_return MirrorError::unavailable;
-      }
-      rest.first += part.size;
+      last_ = *read;
+      if (read->size == rest.size()) co_return Result<void>();
+      if (!held_.add(*read)) co_return MirrorError::unavailable;
+      rest.first += read->size;
       if (patience.gap) patience.first_byte = std::chrono::steady_clock::now() + *patience.gap;
     }
   }
 
-  [[nodiscard]] bool has_next() const { return taken_count_ < parts_.size(); }
-  [[nodiscard]] content::BodyPart next() { return parts_.at(taken_count_++); }
+  [[nodiscard]] bool has_next() const { return last_.size > 0; }
+  [[nodiscard]] content::BodyPart next() {
+    return taken_count_ < held_.parts().size() ? held_.parts()[taken_count_++]
+                                               : std::exchange(last_, {});
+  }
 
  private:
-  std::vector<content::BodyPart> parts_;
-  std::vector<Bytes> copies_;
-  std::vector<Descriptor> files_;
+  content::HeldParts held_;
+  content::BodyPart last_;
   std::size_t taken_count_ = 0;
 };
 
@@ -120,7 +115,7 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
                                     Patience patience, const std::function<bool()>* must_stop) {
   SentBody sent;
   content::ReadyFile file(*reader);
-  HeldParts held;
+  GatheredBody held;
   const bool may_stop = must_stop != nullptr && *must_stop;
   for (ByteRange rest = range; rest.first <= rest.last; rest.first = range.first + sent.bytes) {
     if (may_stop && sent.bytes > 0 && (*must_stop)()) break;

@@ -56,6 +56,8 @@ class BlobReader {
   /// Ends ReadPolicy::is_ahead.
   virtual void client_arrived() {}
 
+  /// True if the last part came from a blob whose digest is proven.
+  [[nodiscard]] virtual bool is_proven() const { return false; }
   /// A descriptor whose file holds exactly the proven blob, for sendfile after open(). It stays
   /// open as long as the reader lives. nullopt: read through next().
   [[nodiscard]] virtual std::optional<int> complete_file_descriptor() const { return {}; }
@@ -147,6 +149,7 @@ class WrappingReader : public BlobReader {
   [[nodiscard]] std::optional<int> complete_file_descriptor() const override {
     return inner_ ? inner_->complete_file_descriptor() : std::nullopt;
   }
+  [[nodiscard]] bool is_proven() const override { return inner_ && inner_->is_proven(); }
   void client_arrived() override {
     if (inner_) inner_->client_arrived();
   }

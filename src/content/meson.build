@@ -14,6 +14,7 @@ content_dep = declare_dependency(link_with: content_lib, dependencies: http_core
 content_driver_sources = files(
   'blob_answer_driver.cpp',
   'blob_reader_driver.cpp',
+  'held_parts_driver.cpp',
   'small_blobs_driver.cpp',
   'segments/object_records_driver.cpp',
   'segments/object_source_driver.cpp',

@@ -162,7 +162,7 @@ void Daemon::open_network(ClusterSetup cluster) {
 
 void Daemon::open_mirror() {
   content_->open(
-      network_->links().limits(), state_->identity(),
+      network_->links().limits(), state_->identity(), network_->keys(),
       [this](mirror::HttpExchange& exchange) { return admin_server_->serve_livez(exchange); });
   listeners_->listen(content_->server(), config_, "mirror.bind", config_.config.mirror.bind);
   const auto listen_if_free = [this](mirror::HttpServer& server, const char* key,

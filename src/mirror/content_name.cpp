@@ -74,7 +74,10 @@ bool is_named_by(const ContentName& wanted, std::string_view name, std::string_v
          (model->path.empty() || model->path == named->path) &&
          (named->revision == model->revision ||
           (model->revision.size() >= short_commit_digits_min &&
-           version.starts_with(model->revision)));
+           version.starts_with(model->revision)) ||
+          // A pin knows only 40 digits of a SHA-256 commit.
+          (is_commit(version) && is_commit(model->revision) &&
+           model->revision.starts_with(version)));
 }
 
 }  // namespace waggle::mirror

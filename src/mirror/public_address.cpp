@@ -59,6 +59,7 @@ PublicAddress public_address(const HeaderLookup& header, bool is_tls,
   const bool is_own_port =
       std::ranges::count(listeners, port.value_or(default_port), &Endpoint::port) > 0;
   PublicAddress address{scheme + "://" + host, forwarded_prefix(header)};
+  address.is_proxied = is_scheme_told || shows_proxy(header);
   if (!is_scheme_told) {
     address.is_guess = !is_own_port || shows_proxy(header);
   } else if (port) {

@@ -20,6 +20,7 @@ struct PublicAddress {
   std::string prefix;  ///< the path below which a proxy serves the mirror, or empty
   /// A proxy may have hidden the scheme, host or port, so links are best avoided.
   bool is_guess = false;
+  bool is_proxied = false;  ///< the request shows signs of an HTTP proxy
 
   [[nodiscard]] std::string url() const { return origin.empty() ? "" : origin + prefix; }
 };

@@ -79,7 +79,7 @@ ContentPath::~ContentPath() = default;
 
 std::size_t ContentPath::worker_count() const { return transfer_workers(config_.config.transfer); }
 
-void ContentPath::open(const TransferLimits& limits, const Identity& identity,
+void ContentPath::open(const TransferLimits& limits, const Identity& identity, const KeyRing& keys,
                        mirror::HttpHandler livez) {
   const Config& config = config_.config;
   open_upstream();
@@ -122,7 +122,8 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
       std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
-      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count()});
+      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count(),
+                      shared, keys, payload_->readers(), config.node.data_dir});
   const ObjectTableDriver::Deps table{config,  core_,     *content_, *payload_,
                                       *local_, *writers_, files_};
   objects_ = std::make_unique<ObjectServer>(

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/crypto/identity.hpp"
+#include "base/crypto/keys.hpp"
 #include "base/digest.hpp"
 #include "base/time.hpp"
 #include "http/server/http_server_driver.hpp"
@@ -83,9 +84,11 @@ class ContentPath {
   [[nodiscard]] std::size_t worker_count() const;
 
   /// Builds the upstream client and the mirror, which does not listen yet. Throws StartError.
+  /// @param keys  the current ones; read until stop() has returned
   /// @param livez  answers /livez on the mirror's port, which proves to `waggle doctor` that the
   ///               port belongs to this node
-  void open(const TransferLimits& limits, const Identity& identity, mirror::HttpHandler livez);
+  void open(const TransferLimits& limits, const Identity& identity, const KeyRing& keys,
+            mirror::HttpHandler livez);
 
   /// Call it once, when the inventory has the blobs on disk.
   void recover_records();

@@ -21,7 +21,7 @@ mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config, std:
   server.allow = config.allow;
   if (!config.bind.empty()) add_sendfile_workers(server, workers);
   server.lanes_answer_repeats = false;  // each request needs its access check and its revision
-  server.error_body = mirror::HubHandler::error_body;
+  server.error_body = mirror::hub_error_body;
   may_listen = add_certificate(server, config, LogModule::huggingface);
   return server;
 }
@@ -37,7 +37,11 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
               {config.revalidate,
                [](const std::string& line) { logger(LogModule::huggingface).warn("{}", line); },
                config.access == "challenge"}),
-      handler_(deps.store, client_,
+      unhashed_(deps.store, client_, deps.shared),
+      xet_({executor, deps.readers, deps.store, deps.lookups, deps.data_dir + "/xet-early"},
+           client_, unhashed_,
+           {config.xet, config.access == "challenge", config.xet_hosts, deps.keys}),
+      handler_({deps.store, client_, unhashed_, xet_},
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();
                 },

@@ -5,6 +5,7 @@
 #include "http/server/http_server_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "mirror/huggingface/hub_handler_driver.hpp"
+#include "mirror/huggingface/xet/xet_store_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -26,7 +27,11 @@ class HubServer {
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
     Activity& activity;
-    std::size_t workers = 1;  ///< transfer.threads in effect
+    std::size_t workers = 1;                  ///< transfer.threads in effect
+    mirror::SharedObjects* shared = nullptr;  ///< null: content without a digest is not shared
+    const KeyRing& keys;
+    boost::asio::any_io_executor readers;  ///< threads that may wait for a file
+    std::string data_dir;
   };
 
   /// The server does not listen yet.
@@ -51,6 +56,8 @@ class HubServer {
   std::optional<TimePoint> token_read_at_;
   mirror::HubEndpoint endpoint_;
   mirror::HubClient client_;
+  mirror::UnhashedFiles unhashed_;
+  mirror::XetStore xet_;
   mirror::HubHandler handler_;
   mirror::HttpServer server_;
 };

@@ -35,7 +35,7 @@ constexpr std::string_view sample_document =
 std::string sample_page() {
   return R"([{"type":"directory","path":"d"},{"path":"c","size":2,"oid":")" + std::string(40, 'b') +
          R"("},{"path":"d/w","lfs":{"size":900,"pointerSize":130,"oid":")" + std::string(64, 'c') +
-         R"("}}])";
+         R"("},"xetHash":")" + std::string(64, 'd') + R"("}])";
 }
 
 StoredListing sample_listing() {
@@ -85,7 +85,10 @@ void run_blob(std::string_view blob, std::string_view target) {
   expect(mirror::is_commit(listing->commit), "a listing names a commit");
   const std::string encoded = listing->encode();
   const auto again = StoredListing::decode(encoded);
-  expect(encoded.size() <= blob.size(), "a listing does not grow");
+  // With xet ids the refs are written anew, perhaps with longer numbers.
+  const bool has_ids = blob.find(listing->refs) == std::string_view::npos ||
+                       encoded.find("waggleXetId") != std::string::npos;
+  expect(has_ids || encoded.size() <= blob.size(), "a listing does not grow");
   expect(again && again->encode() == encoded, "a listing survives a round trip");
   for (const auto& [path, entry] : listing->entries) check_file(*listing, path, entry);
   check_answer(*listing, target, sample_form);

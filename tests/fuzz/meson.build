@@ -10,7 +10,7 @@ fuzz_targets = {
   'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep,
   'commands': [], 'hub_listing': [boost_dep, json_dep], 'provenance': xxhash_dep, 'reports': json_dep,
   's3_listing': [boost_dep, fmt_dep, xml_dep, xxhash_dep], 'snapshot_files': xxhash_dep,
-  'publications': [boost_dep, fmt_dep, json_dep, zstd_dep],
+  'publications': [boost_dep, fmt_dep, json_dep, zstd_dep], 'xet': [boost_dep, json_dep],
 }
 # These targets compile a few files of src/, in place of libraries that take minutes.
 fuzzed_files = {
@@ -29,6 +29,9 @@ fuzzed_files = {
     'objects/s3/listing.cpp', 'objects/s3/s3_error.cpp', 'objects/s3/s3_request.cpp', 'objects/s3/xml_document.cpp'],
   'snapshot_files': ['control/snapshots/snapshot.cpp'],
   'state_files': ['node/settings/user_file_driver.cpp', 'node/system/state_files_driver.cpp'],
+  'xet': ['base/files/json_text.cpp', 'http/error.cpp', 'http/url.cpp', 'mirror/huggingface/hub_document.cpp',
+    'mirror/huggingface/hub_record.cpp', 'mirror/huggingface/hub_route.cpp', 'mirror/huggingface/xet/early_terms.cpp',
+    'mirror/huggingface/xet/xet_grant.cpp', 'mirror/huggingface/xet/xet_protocol.cpp'],
 }
 fuzz_include = include_directories('..')  # for the samples in tests/unit
 fuzz_sources = []

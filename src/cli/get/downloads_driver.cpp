@@ -27,7 +27,7 @@ constexpr int overwrites_max = 3;
 
 /// waggled's complete copy, if this user may read it. Layout: docs/reference/cache-format.md
 Descriptor open_cached_blob(const std::string& data_dir, const mirror::TreeFile& file) {
-  if (file.hash.size() < 64) return Descriptor();
+  if (file.hash.size() != 64 && file.hash.size() != 128) return Descriptor();
   const std::string path = data_dir +
                            (file.hash.size() == 64 ? "/blobs/sha256/" : "/blobs/sha512/") +
                            file.hash.substr(0, 2) + "/" + file.hash;

@@ -124,8 +124,8 @@ class ModelGetter {
   }
 
   /// The cache stores files with equal content once.
-  [[nodiscard]] const std::string& stored_path(const TreeFile& file) const {
-    return get_.output.empty() ? file.hash : file.path;
+  [[nodiscard]] std::string stored_path(const TreeFile& file) const {
+    return get_.output.empty() ? file.hub_id() : file.path;
   }
 
   ModelResult<void> download_into(const std::string& directory) {

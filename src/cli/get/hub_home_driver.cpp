@@ -97,7 +97,7 @@ ModelResult<void> HubCacheFolder::link(const std::string& revision, const std::s
   std::vector<mirror::TreeFile> links(files.begin(), files.end());
   for (mirror::TreeFile& link : links) {
     link.kind = mirror::TreeFile::Kind::link;
-    link.target = "../../blobs/" + link.hash;
+    link.target = "../../blobs/" + link.hub_id();
     for (auto depth = std::ranges::count(link.path, '/'); depth > 0; --depth)
       link.target.insert(0, "../");
   }

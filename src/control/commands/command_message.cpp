@@ -11,7 +11,7 @@
 namespace waggle::node {
 namespace {
 
-constexpr std::size_t reported_commit_bytes_max = 40;
+constexpr std::size_t reported_commit_bytes_max = 64;
 
 void write_command_parameters(MsgWriter& out, const ops::Parameters& parameters) {
   out.array(2 * parameters.size());

@@ -214,7 +214,8 @@ bool add_model_file(Inquiry& inquiry, const mirror::ModelReference& model,
   ExplainedPart part{file.path, file.digest(), file.size};
   if (!part.digest && !file.hash.empty()) {
     const mirror::HubClient& hub = inquiry.content().hub().client();
-    const auto kept = hub.kept(hub.git_name(model.file_route("", file.path), file.hash, file.size));
+    const auto kept =
+        hub.kept(hub.git_name(model.file_route("", file.path), file.hub_id(), file.size));
     if (kept) part.digest = kept->digest;
   }
   return inquiry.add_part(std::move(part));

@@ -74,7 +74,9 @@ class Client {
         input_(loan_.target.empty() ? 0 : limits::http_target_bytes_max, '\0') {
     if (!loan_.first) return;
     head_ = std::move(loan_.first->head);
-    start(loan_.first->offset, loan_.first->size);
+    const LaneAnswer& first = *loan_.first;
+    start(first.offset, first.frame_bytes > 0 ? first.frame_bytes : first.size);
+    unframed_bytes_ = first.size - left_;
   }
 
   [[nodiscard]] int descriptor() const { return loan_.descriptor; }
@@ -197,6 +199,12 @@ class Client {
       turn_left_ -= static_cast<std::uint64_t>(sent);
       moved_at_ = LaneClock::now();
     }
+    if (unframed_bytes_ > 0 && loan_.first) {
+      head_ = loan_.first->frame_head;
+      start(static_cast<std::uint64_t>(position_), loan_.first->frame_bytes);
+      unframed_bytes_ -= left_;
+      return Step::has_more;
+    }
     answering_ = false;
     if (answers_ > 0) account_.add(status_, body_bytes_, moved_at_ - asked_at_);
     return Step::has_more;
@@ -204,6 +212,7 @@ class Client {
 
   LaneLoan loan_;
   std::function<void(LaneReturn)> done_;
+  std::uint64_t unframed_bytes_ = 0;  ///< of the first answer, after the current frame
   LaneReturn result_;
   Account account_;
   const LaneClock::time_point began_ = LaneClock::now();

@@ -27,6 +27,9 @@ struct LaneAnswer {
   std::string head;  ///< leaves before the bytes
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
+  /// If this is not 0, `frame_head` leaves before each further piece of so many bytes.
+  std::uint64_t frame_bytes = 0;
+  std::string frame_head{};
 };
 
 /// A connection, and what it may be given.

@@ -659,6 +659,35 @@ asio::awaitable<Result<void>> HttpConnection::write_file(int descriptor, std::ui
   co_return boost::system::in_place_value;
 }
 
+asio::awaitable<Result<void>> HttpConnection::write_frames(int descriptor, std::uint64_t offset,
+                                                           std::uint64_t size,
+                                                           std::uint64_t frame_bytes,
+                                                           std::string frame_head) {
+  WAGGLE_ASSERT(begun && !chunked_ && size > 0 && size % frame_bytes == 0);
+  if (!shared_->lanes || bodiless_ || closed_ || client_gone) {
+    Result<void> sent;
+    for (std::uint64_t at = offset; sent && at < offset + size; at += frame_bytes) {
+      sent = co_await write(as_bytes(frame_head));
+      if (sent) sent = co_await write_file(descriptor, at, frame_bytes);
+    }
+    co_return sent;
+  }
+  const std::uint64_t framed_size = size + size / frame_bytes * frame_head.size();
+  WAGGLE_ASSERT(framed_size <= remaining_);
+  error_code ignored;
+  if (!socket.native_non_blocking()) socket.native_non_blocking(true, ignored);
+  send_unpaced_on_loopback(socket.native_handle());
+  LaneLoan loan;
+  loan.descriptor = socket.native_handle();
+  loan.first =
+      LaneAnswer{std::exchange(head_text_, {}) + frame_head, offset, size, frame_bytes, frame_head};
+  loan.file.descriptor = descriptor;
+  co_await visit_lane(std::move(loan));
+  if (closed_) co_return MirrorError::canceled;
+  remaining_ -= framed_size;
+  co_return boost::system::in_place_value;
+}
+
 asio::awaitable<Result<void>> HttpConnection::respond(HttpResponseHead head, std::string body) {
   head.content_length = body.size();
   begin(std::move(head));

@@ -63,6 +63,9 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   boost::asio::awaitable<Result<void>> write(ByteView bytes);
   boost::asio::awaitable<Result<void>> write_file(int descriptor, std::uint64_t offset,
                                                   std::uint64_t size);
+  boost::asio::awaitable<Result<void>> write_frames(int descriptor, std::uint64_t offset,
+                                                    std::uint64_t size, std::uint64_t frame_bytes,
+                                                    std::string frame_head);
   boost::asio::awaitable<Result<void>> respond(HttpResponseHead head, std::string body);
   /// The response is under way, so another request may start.
   void note_sending();

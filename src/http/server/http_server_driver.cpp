@@ -138,6 +138,13 @@ asio::awaitable<Result<void>> HttpExchange::write_file(int descriptor, std::uint
   connection_.note_sending();
   return connection_.write_file(descriptor, offset, size);
 }
+asio::awaitable<Result<void>> HttpExchange::write_frames(int descriptor, std::uint64_t offset,
+                                                         std::uint64_t size,
+                                                         std::uint64_t frame_bytes,
+                                                         std::string frame_head) {
+  connection_.note_sending();
+  return connection_.write_frames(descriptor, offset, size, frame_bytes, std::move(frame_head));
+}
 asio::awaitable<Result<void>> HttpExchange::respond(HttpResponseHead head, std::string body) {
   return connection_.respond(std::move(head), std::move(body));
 }

@@ -92,6 +92,11 @@ class HttpExchange {
   /// As write(), from a file with sendfile(2).
   boost::asio::awaitable<Result<void>> write_file(int descriptor, std::uint64_t offset,
                                                   std::uint64_t size);
+  /// As write_file(), with `frame_head` before each piece of `frame_bytes`.
+  /// @pre `size` is a multiple of that, and not 0
+  boost::asio::awaitable<Result<void>> write_frames(int descriptor, std::uint64_t offset,
+                                                    std::uint64_t size, std::uint64_t frame_bytes,
+                                                    std::string frame_head);
   /// begin() with a length, and write().
   boost::asio::awaitable<Result<void>> respond(HttpResponseHead head, std::string body);
   /// True when the client asks for the same again and offer() may save the next request its

@@ -50,7 +50,7 @@ constexpr const char* any_scope = "any";
 /// Names the commit that the route's branch or tag had last.
 std::string branch_name(const HubEndpoint& hub, const HubRoute& route, const std::string& scope) {
   return "hf-branch:" + scope + " " + hub.url() + " " + route.typed_repository() + " " +
-         (route.revision.empty() ? "main" : route.revision);
+         route.plain_revision();
 }
 
 /// Names a scope whose answers about the repository are for everybody, because it is public.
@@ -107,7 +107,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
   question.fetch = [this, file, caller] { return fetch_description(file, caller); };
   if (const auto known = kept(question.name)) {
     const bool is_suspect = known->digest ? store_.is_tainted(lfs_file(file, caller, *known))
-                                          : !known->git_sha1.empty() && known->lacks_hub_hash();
+                                          : !known->git_id.empty() && known->lacks_hub_hash();
     if (is_suspect) doubt(file);
   }
   auto answer = co_await ask(file, caller, question, patience);
@@ -118,11 +118,14 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
   // That hash may be of wrong bytes, so it must not make a new download fail.
   const auto hashed = kept(hashed_name(endpoint_, file.at(record.commit)));
   if (hashed && hashed->digest && store_.is_available(*hashed->digest)) {
-    record = *hashed;
+    record.digest = hashed->digest;
+    record.size = hashed->size;
+    record.git_id.clear();
     co_return answer;
   }
+  if (record.is_xet_only()) co_return answer;
   const auto listed = co_await listed_hashes_.find(file, caller, record);
-  if (listed && (listed->digest || record.git_sha1.empty() || has_opaque_tags_)) {
+  if (listed && (listed->digest || record.git_id.empty() || has_opaque_tags_)) {
     record = *listed;
     shared_.keep(name_of(file.at(record.commit), caller.scope()), record.to_name(), Reach::cluster);
   }
@@ -136,7 +139,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_description(HubRoute file, H
   if (is_web_page(response->head) && answer.record.commit.empty() &&
       file.path.find(".htm") == std::string::npos && !listings_.find(file, caller).empty())
     co_return MirrorError::protocol;
-  if (!answer.record.digest || response->has_linked_tag) co_return answer;
+  // In a SHA-256 repository, the ETag of a xet file may also be the git id of its pointer.
+  const bool is_ambiguous = answer.record.commit.size() == 64 && answer.record.digest;
+  if (answer.record.entity_tag().size() != 64 || (response->has_linked_tag && !is_ambiguous))
+    co_return answer;
   // A mirror that follows redirects passes on the CDN's ETag, which only looks like a sha256.
   const auto listed = co_await listed_hashes_.find(file, caller, answer.record);
   if (listed && (listed->is_cacheable() || listed->entity_tag().empty())) answer.record = *listed;
@@ -151,6 +157,16 @@ asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller
   if (!lacks_body(answer)) co_return answer;
   question.is_forced = true;
   co_return co_await ask(std::move(route), std::move(caller), std::move(question), patience);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::refresh(HubRoute route, HubCaller caller,
+                                                      Duration patience) {
+  if (lookups_.is_hub_failing()) co_return MirrorError::unavailable;
+  HubQuestion question = document_question(route, caller);
+  if (route.kind == HubRoute::Kind::file)
+    question.fetch = [this, route, caller] { return fetch_description(route, caller); };
+  question.is_forced = true;
+  co_return co_await ask_hub(route, caller, question, patience, false);
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::current_info(HubRoute info, HubCaller caller,
@@ -289,7 +305,9 @@ asio::awaitable<Result<HubAnswer>> HubClient::hash_file(HubRoute file, HubCaller
 }
 
 std::string HubClient::name_of(const HubRoute& route, const std::string& scope) const {
-  return "hf:" + scope + " " + endpoint_.url() + route.target();
+  // Release 0.4.0 takes a commit of 64 digits for a branch, and has kept answers without a hash.
+  const bool has_long_commit = is_lower_hex(route.revision, 64);
+  return (has_long_commit ? "hf-sha256:" : "hf:") + scope + " " + endpoint_.url() + route.target();
 }
 
 HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& caller) const {
@@ -494,8 +512,7 @@ asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route
     HubRecord bytes;
     bytes.digest = stored->git_digest;
     bytes.size = stored->record.size;
-    shared_.keep(git_name(route, stored->record.git_sha1, bytes.size), bytes.to_name(),
-                 Reach::node);
+    shared_.keep(git_name(route, stored->record.git_id, bytes.size), bytes.to_name(), Reach::node);
   }
   co_return answer;
 }
@@ -585,7 +602,7 @@ bool HubClient::has_file(const HubRoute& route, const std::string& path,
   auto file = last_known(model.file_route(route.revision, path), caller);
   if (!file || !file->is_about_content()) return false;
   if (file->size == 0) return true;
-  if (!file->digest) file = kept(git_name(route, file->git_sha1, file->size));
+  if (!file->digest) file = kept(git_name(route, file->git_id, file->size));
   return file && file->digest && store_.is_available(*file->digest);
 }
 

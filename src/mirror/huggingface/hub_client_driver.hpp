@@ -49,6 +49,11 @@ class HubClient {
   /// that can only be proxied. @param route  `info`, `tree`, or the call "refs"
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> document(HubRoute route, HubCaller caller,
                                                                    Duration patience);
+  /// describe() or document() by the Hub itself, whatever the cluster has kept. Release 0.4.0 has
+  /// kept
+  /// its answers without xet ids.
+  [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> refresh(HubRoute route, HubCaller caller,
+                                                                  Duration patience);
   /// document() for a command that resolves a revision, and gives a slow Hub more time than a
   /// client.
   /// @param asks_afresh  even an answer that is younger than Settings::revalidate does not count
@@ -57,14 +62,14 @@ class HubClient {
                                                                        Duration patience,
                                                                        bool asks_afresh);
   /// A 200 has the file's bytes, verified, and their sha256.
-  /// @param described  what describe() said to this caller: a git sha1, and a size within the limit
+  /// @param described  what describe() said to this caller: a git id, and a size within the limit
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> git_file(HubRoute file, HubCaller caller,
                                                                    HubRecord described,
                                                                    Duration patience);
   /// describe() and git_file() in one request, for a file of a listing that the cluster does not
   /// know yet. nullopt: the caller needs those two; otherwise a 200, or a timeout.
   /// @param file  at a commit
-  /// @param listed  the commit, git sha1 and size
+  /// @param listed  the commit, git id and size
   [[nodiscard]] boost::asio::awaitable<std::optional<Result<HubAnswer>>> new_git_file(
       HubRoute file, HubCaller caller, HubRecord listed, Duration patience);
   /// For BlobStore::open. @param described  what describe() said to this caller: a digest

@@ -15,15 +15,19 @@ namespace {
 using HubValue = nlohmann::ordered_json;
 
 /// Only an LFS file's id lets a client skip the mirror's HEAD. Without `lfs`, the id marks a file
-/// that has no sha256. @return how many it has erased
+/// that has no sha256. @return how many entries `edit` has changed
 // NOLINTNEXTLINE(misc-no-recursion): bounded by json_depth_max
-std::size_t erase_xet_hashes(HubValue& value) {
+std::size_t edit_lfs_entries(HubValue& value, const std::function<bool(HubValue&)>& edit) {
   if (!value.is_structured()) return 0;
-  std::size_t erased = value.contains("lfs") && value["lfs"].is_object()
-                           ? value.erase("xetHash") + value["lfs"].erase("xetHash")
-                           : 0;
-  for (HubValue& member : value) erased += erase_xet_hashes(member);
-  return erased;
+  std::size_t count = value.contains("lfs") && value["lfs"].is_object() && edit(value) ? 1 : 0;
+  for (HubValue& member : value) count += edit_lfs_entries(member, edit);
+  return count;
+}
+
+bool hide_xet_id(HubValue& entry) {
+  const std::string id = text_in(entry, "xetHash");
+  if (!id.empty()) entry[hidden_xet_key] = id;
+  return entry.erase("xetHash") + entry["lfs"].erase("xetHash") > 0;
 }
 
 }  // namespace
@@ -48,13 +52,29 @@ bool HubDocument::append(const HubDocument& page) {
 std::optional<HubJson> clean_hub_json(std::string_view text) {
   HubValue value = parse_ordered_json(text);
   if (value.is_discarded()) return std::nullopt;
-  HubJson json{erase_xet_hashes(value) > 0 ? dump_json(value) : std::string(text), {}, {}};
+  HubJson json{
+      edit_lfs_entries(value, hide_xet_id) > 0 ? dump_json(value) : std::string(text), {}, {}};
   if (!value.is_object()) return json;
   const HubValue sha = value.value("sha", HubValue());
   if (sha.is_string() && is_commit(sha.get<std::string>())) json.commit = sha.get<std::string>();
   if (value.contains("private") && value.contains("gated"))
     json.is_public = value["private"] == false && value["gated"] == false;
   return json;
+}
+
+std::string show_xet_ids(std::string json,
+                         const std::function<bool(const std::string&, std::uint64_t)>& shows) {
+  if (json.find(hidden_xet_key) == std::string::npos) return json;
+  HubValue value = parse_ordered_json(json);
+  const auto show = [&shows](HubValue& entry) {
+    const std::string id = text_in(entry, hidden_xet_key);
+    const HubValue size = entry.value("size", HubValue());
+    if (shows && !id.empty() && size.is_number_unsigned() &&
+        shows(text_in(entry["lfs"], "oid"), size.get<std::uint64_t>()))
+      entry["xetHash"] = id;
+    return entry.erase(hidden_xet_key) > 0;
+  };
+  return edit_lfs_entries(value, show) > 0 ? dump_json(value) : json;
 }
 
 std::string next_link(std::string_view header) {

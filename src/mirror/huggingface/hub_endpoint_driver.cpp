@@ -39,10 +39,11 @@ class FileDescription {
     }
     // A xet file without a sha256 has its xet id in the ETag, or the git id of its pointer.
     if (const auto xet_id = head.header("X-Xet-Hash");
-        !xet_id.empty() && (!record_.git_sha1.empty() || record_.entity_tag() == xet_id)) {
+        !xet_id.empty() && (!record_.git_id.empty() || record_.entity_tag() == xet_id)) {
       is_xet_only_ = true;
       record_.set_entity_tag("");
     }
+    if (const auto id = head.header("X-Xet-Hash"); is_lower_hex(id, 64)) xet_id_ = id;
     unsigned long long linked = 0;
     if (!size_ && parse_decimal(head.header("X-Linked-Size"), linked)) size_ = linked;
     if (!size_ && is_content && head.content_encoding.empty()) size_ = head.content_length;
@@ -58,6 +59,13 @@ class FileDescription {
     if (size_ && *size_ <= limits::blob_bytes_max && record.status < 400) record.size = *size_;
     if (is_complete() && record.status < 400) {
       record.status = 200;
+      // In a SHA-256 repository, the git id of a small file looks like a sha256 of its content.
+      if (record.digest && record.commit.size() == 64 && xet_id_.empty() &&
+          record.size <= hub_own_git_bytes_max) {
+        record.git_id = record.digest->hex();
+        record.digest.reset();
+      }
+      if (record.git_id.empty()) record.xet_id = xet_id_;
     } else {
       record.set_entity_tag("");
     }
@@ -67,6 +75,7 @@ class FileDescription {
  private:
   HubRecord record_;
   std::optional<std::uint64_t> size_;
+  std::string xet_id_;
   bool has_linked_tag_ = false;
   bool is_xet_only_ = false;
 };

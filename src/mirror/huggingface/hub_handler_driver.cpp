@@ -2,7 +2,6 @@
 #include "mirror/huggingface/hub_handler_driver.hpp"
 
 #include "base/blob_layout.hpp"
-#include "base/files/json_text.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/read_runs.hpp"
@@ -10,8 +9,7 @@
 #include "mirror/huggingface/hub_proxy_driver.hpp"
 #include "mirror/huggingface/hub_text.hpp"
 #include "mirror/huggingface/lfs_batch_driver.hpp"
-
-#include <nlohmann/json.hpp>
+#include "mirror/huggingface/xet/xet_store_driver.hpp"
 
 #include <chrono>
 #include <set>
@@ -26,9 +24,6 @@ namespace asio = boost::asio;
 constexpr Duration hub_head_patience = std::chrono::seconds(9);
 /// How much of that a new download may wait for an earlier one with wrong bytes to give up.
 constexpr Duration restart_patience = std::chrono::seconds(8);
-/// huggingface_hub neither times API calls out nor repeats them. A download that stalls it resumes
-/// by itself, whereas version 0.36 fails for good if the connection is closed.
-constexpr Duration hub_patience = std::chrono::seconds(70);
 /// A range up to this size is fetched before the rest of its file.
 constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
 /// The cache makes room for all of a file, so a scan of larger files' footers would empty it.
@@ -36,34 +31,26 @@ constexpr std::uint64_t kept_footer_file_bytes_max = 128 * limits::MiB;
 /// Reverse proxies commonly wait 60 s for a response.
 constexpr Duration page_joining_time_max = std::chrono::seconds(30);
 
-class HubExchange final : private BlobAnswer {
+asio::awaitable<void> refresh_description(HubClient* hub, HubRoute file, HubCaller caller) {
+  static_cast<void>(co_await hub->refresh(std::move(file), std::move(caller), hub_patience));
+}
+
+class HubExchange final : private HubReply {
  public:
-  HubExchange(content::BlobStore& store, HubClient& hub, const HubHandlerConfig& config,
+  HubExchange(const HubHandler::Deps& deps, const HubHandlerConfig& config,
               const std::shared_ptr<HubHandler::Restart>& restart, UnprovenRanges& unproven,
-              HttpExchange& exchange)
-      : BlobAnswer(exchange, hub_patience, config.on_served),
-        store_(store),
-        hub_(hub),
-        config_(config),
+              HttpExchange& exchange, const std::string& target)
+      : HubReply(deps.hub, config, exchange, parse_hub_route(exchange.request().method, target)),
+        store_(deps.store),
+        unhashed_(deps.unhashed),
+        xet_(deps.xet),
         restart_(restart),
         unproven_(unproven),
-        target_(without_extra_slashes(exchange.request().target)),
-        route_(parse_hub_route(exchange.request().method, target_)),
-        caller_{std::string(exchange.request().header("Authorization")), true} {
-    if (!caller_.authorization.empty()) return;
-    caller_.is_clients = false;
-    const auto& client = exchange.request().client;
-    // The node's token only reads repositories.
-    if (route_.kind != HubRoute::Kind::other && client && client->is_loopback())
-      caller_.authorization = config.node_authorization();
-  }
+        target_(target) {}
 
   asio::awaitable<void> run() {
     if (resumes_after_close(exchange_.request().header("User-Agent")))
       exchange_.cut_without_reset();
-    // Until its index is ready, the node would fetch again what the cluster has.
-    for (int i = 0; i < 300 && !store_.ready() && !store_.draining(); ++i)
-      co_await sleep_for(std::chrono::milliseconds(10));
     if (route_.kind == HubRoute::Kind::file) {
       co_await serve_file();
     } else if (route_.kind == HubRoute::Kind::info || route_.kind == HubRoute::Kind::tree) {
@@ -101,7 +88,14 @@ class HubExchange final : private BlobAnswer {
     headers.emplace_back("X-Waggle-Source", to_text(answer->source));
     if (!document.next_page.empty())
       headers.emplace_back("Link", "<" + address().url() + document.next_page + ">; rel=\"next\"");
-    co_await respond(200, std::move(headers), std::move(document.json));
+    const XetOffer offer = xet_.offer(exchange_.request(), config_, answer->is_last_known);
+    if (!offer.url.empty() && (route_.kind == HubRoute::Kind::tree || route_.call == "paths-info"))
+      xet_.files().note_page(route_, document.json);
+    std::string json =
+        show_xet_ids(std::move(document.json), [&](const std::string& sha256, std::uint64_t size) {
+          return xet_.covers(offer, sha256, size);
+        });
+    co_await respond(200, std::move(headers), std::move(json));
   }
 
   /// Spares the client a link that may be wrong. After a failure or at a limit, the link remains.
@@ -126,11 +120,15 @@ class HubExchange final : private BlobAnswer {
       co_return co_await pass_on_refusal(described);
     file_ = described->record;
     served_.source = described->source;
-    const auto size_rule = hub_size_rule(request.header("User-Agent"), file_.size);
+    if (request.is_head() && gains_by_xet(request.header("User-Agent")))
+      offer_xet(described->is_last_known);
+    const auto size_rule = xet_link_.empty()
+                               ? hub_size_rule(request.header("User-Agent"), file_.size)
+                               : HubSizeRule::shown;
     if (size_rule == HubSizeRule::needs_xet) co_return co_await proxy(true);
     // `waggle get` follows no redirect to the CDN, so this node does that for it.
-    const bool is_streamed = !file_.is_cacheable() && file_.size > 0 &&
-                             request.header("User-Agent").starts_with("waggle/");
+    const bool is_streamed =
+        !file_.is_cacheable() && file_.size > 0 && (is_waggle() || file_.is_xet_only());
     // The xet store does not take the node's token.
     const bool may_use_xet =
         !file_.commit.empty() && (caller_.is_clients || caller_.authorization.empty());
@@ -158,10 +156,32 @@ class HubExchange final : private BlobAnswer {
     co_await send_git_file(range);
   }
 
+  /// Sets `xet_link_` if the client should use xet for the file.
+  void offer_xet(bool is_outage) {
+    const XetOffer offer = xet_.offer(exchange_.request(), config_, is_outage);
+    const HubRoute file = route_.at(file_.commit);
+    const bool has_id = !file_.xet_id.value_or("").empty();
+    if (has_id) xet_.files().note_file(file, file_);
+    if (!xet_.covers(offer, file_.entity_tag(), file_.size)) return;
+    if (!file_.xet_id && file_.digest && !is_outage && xet_.files().may_refresh(file))
+      spawn(exchange_.executor(), refresh_description(&hub_, file, caller_));
+    if (has_id) xet_link_ = "<" + offer.url + xet_token_target(file) + ">; rel=\"xet-auth\"";
+  }
+
+  [[nodiscard]] bool is_waggle() const {
+    return exchange_.request().header("User-Agent").starts_with("waggle/");
+  }
+  /// With its quotes. `waggle get` would take a xet id for a sha256.
+  [[nodiscard]] std::string etag() const {
+    return '"' +
+           (file_.is_xet_only() && !is_waggle() ? file_.xet_id.value_or("") : file_.entity_tag()) +
+           '"';
+  }
+
   /// Nothing if the client gets the whole file.
   [[nodiscard]] std::optional<RangeSpec> range_to_serve() const {
     const auto condition = exchange_.request().header("If-Range");
-    if (!condition.empty() && condition != '"' + file_.entity_tag() + '"') return std::nullopt;
+    if (!condition.empty() && condition != etag()) return std::nullopt;
     const auto spec = parse_range(exchange_.request().header("Range"));
     // A client that resumes may hold wrong bytes, and verifies nothing. After a 200 it starts over.
     const bool resumes = spec && spec->kind == RangeSpec::Kind::open && spec->first > 0;
@@ -260,9 +280,7 @@ class HubExchange final : private BlobAnswer {
 
   std::unique_ptr<content::BlobReader> open_lfs_file(const std::optional<RangeSpec>& spec,
                                                      const std::optional<ByteRange>& range) {
-    if (!file_.digest)
-      return store_.pass_through(hub_.origin_of(route_, caller_), content::Protocol::huggingface,
-                                 spec);
+    if (!file_.digest) return unhashed_.read(route_, caller_, file_, range);
     content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
     const bool is_slice = range && !ReadRuns::is_nearly_all(range->size(), file_.size);
     blob.policy.follow_range(spec, is_slice ? limits::blob_bytes_max : lazy_range_bytes_max);
@@ -292,6 +310,11 @@ class HubExchange final : private BlobAnswer {
     HttpResponseHead head{status, content_headers(), status == 304 ? 0 : size};
     head.headers.emplace_back("Accept-Ranges", "bytes");
     if (size) head.headers.emplace_back("X-Linked-Size", std::to_string(*size));
+    if (!xet_link_.empty()) {
+      head.headers.emplace_back("X-Xet-Hash", file_.xet_id.value_or(""));
+      head.headers.emplace_back("Link", xet_link_);
+      head.headers.emplace_back("Vary", PublicAddress::varies_with);
+    }
     served_.status = status;
     exchange_.begin(std::move(head));
   }
@@ -311,6 +334,8 @@ class HubExchange final : private BlobAnswer {
         return link_to_mirror(&hub_, *batch, std::move(json));
       };
     }
+    if (route_.call == "paths-info")
+      options.rewrite = std::bind_front(&HubExchange::note_paths, this);
     if (route_.kind == HubRoute::Kind::read) {
       const bool is_answered = co_await proxy_or_use_listing(options);
       if (is_answered) co_return;
@@ -324,6 +349,11 @@ class HubExchange final : private BlobAnswer {
                        ? "this huggingface_hub needs the xet store for files over 50 GB"
                        : "the Hub names no sha256 for it; `waggle warm` caches it");
     }
+  }
+
+  asio::awaitable<std::string> note_paths(std::string json) {
+    xet_.files().note_page(route_, json);
+    co_return json;
   }
 
   /// @return false if nothing was sent, because no stored listing has the answer
@@ -352,64 +382,14 @@ class HubExchange final : private BlobAnswer {
     co_return stored.has_value();
   }
 
-  /// @pre `answer` is no 200 with a body
-  asio::awaitable<void> pass_on_refusal(const Result<HubAnswer>& answer) {
-    if (!answer) return fail(answer.error());
-    const HubRecord& record = answer->record;
-    HeaderList headers;
-    if (!record.error_code.empty()) headers.emplace_back("X-Error-Code", record.error_code);
-    if (!record.commit.empty()) headers.emplace_back("X-Repo-Commit", record.commit);
-    if (record.status == 429) {
-      const auto left = hub_.endpoint().pause_left(caller_.quota_of(route_.target()));
-      const std::string seconds = std::to_string(left / std::chrono::seconds(1) + 1);
-      headers.emplace_back("Retry-After", seconds);
-      headers.emplace_back("RateLimit", "\"api\";r=0;t=" + seconds);
-    }
-    served_.source = answer->source;
-    return refuse(record.status, std::move(headers), hub_refusal_message(record, route_));
-  }
-
-  /// Never 404: clients take that as final, but after a 504 they try their own cache.
-  asio::awaitable<void> fail(error_code error) override {
-    served_.source.reset();
-    const std::string& hub = hub_.endpoint().url();
-    const auto refusal = refusal_of(error, "", "the address that " + hub + " redirects to");
-    if (refusal) return refuse(502, {}, "waggle: " + refusal->message + "; " + refusal->hint);
-    if (error == MirrorError::rejected)
-      return refuse(502, {}, "waggle: the bytes from " + hub + " do not match the file's hash");
-    return refuse(504, {},
-                  "waggle: no node has this file, and " + hub + " failed: " + error.message());
-  }
-
-  asio::awaitable<void> refuse(unsigned status, HeaderList headers, const std::string& message) {
-    note_failure(status >= 500 ? content::Failure::Kind::failed : content::Failure::Kind::refused,
-                 message.starts_with("waggle: ") ? message.substr(8) : message);
-    headers.emplace_back("Content-Type", "application/json; charset=utf-8");
-    headers.emplace_back("X-Error-Message", message);
-    headers.emplace_back("X-Waggle-Source",
-                         to_text(served_.source.value_or(content::Source::local)));
-    return respond(status, std::move(headers), HubHandler::error_body(status, message));
-  }
-
   [[nodiscard]] PublicAddress address() const {
     const HttpRequest& request = exchange_.request();
     return public_address([&request](std::string_view name) { return request.header(name); },
                           request.is_tls, config_.listeners());
   }
 
-  [[nodiscard]] std::string shown_target() const override {
-    const std::string& target = exchange_.request().target;
-    return target.substr(0, target.find('?'));
-  }
-
-  void name_content(content::Failure& failure) const override {
-    if (route_.kind == HubRoute::Kind::other) return;
-    failure.name = route_.display_name();
-    failure.digest = file_.digest;
-  }
-
   [[nodiscard]] HeaderList content_headers() const override {
-    const std::string tag = '"' + file_.entity_tag() + '"';
+    const std::string tag = etag();
     return {
         {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))},
         {"Content-Type", "application/octet-stream"},
@@ -419,25 +399,31 @@ class HubExchange final : private BlobAnswer {
   }
 
   content::BlobStore& store_;
-  HubClient& hub_;
-  const HubHandlerConfig& config_;
+  UnhashedFiles& unhashed_;
+  XetStore& xet_;
   const std::shared_ptr<HubHandler::Restart>& restart_;
   UnprovenRanges& unproven_;
   std::string target_;
-  HubRoute route_;
-  HubCaller caller_;
-  HubRecord file_;  ///< once it is described
+  std::string xet_link_;
 };
 
 }  // namespace
 
-HubHandler::HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConfig config)
-    : store_(store), hub_(hub), config_(std::move(config)) {}
+HubHandler::HubHandler(const Deps& deps, HubHandlerConfig config)
+    : deps_(deps), config_(std::move(config)) {}
 
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> HubHandler::handle(HttpExchange& exchange) {
-  HubExchange answer(store_, hub_, config_, restart_, unproven_, exchange);
+  // Until its index is ready, the node would fetch again what the cluster has.
+  for (int i = 0; i < 300 && !deps_.store.ready() && !deps_.store.draining(); ++i)
+    co_await sleep_for(std::chrono::milliseconds(10));
+  const std::string target = without_extra_slashes(exchange.request().target);
+  if (const auto request = XetRequest::parse(exchange.request().method, target)) {
+    co_await deps_.xet.answer(&exchange, &config_, *request);
+    if (exchange.begun()) co_return;
+  }
+  HubExchange answer(deps_, config_, restart_, unproven_, exchange, target);
   co_await answer.run();
 }
 
@@ -447,11 +433,6 @@ asio::awaitable<void> HubHandler::prepare_restart(Duration grace) {
   const TimePoint deadline = restart_->stall_from.emplace(steady_now() + grace) + stall_time_max;
   while (restart_.use_count() > 1 && steady_now() < deadline)
     co_await sleep_for(std::chrono::milliseconds(20));
-}
-
-std::string HubHandler::error_body(unsigned /*status*/, std::string_view message) {
-  const nlohmann::json body = {{"error", message}};
-  return dump_json(body);
 }
 
 }  // namespace waggle::mirror

@@ -2,31 +2,32 @@
 // and never redirects, because that is the only form that all versions of the clients treat alike.
 #pragma once
 
-#include "content/blob_answer_driver.hpp"
 #include "content/blob_store.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
+#include "mirror/huggingface/hub_reply_driver.hpp"
 #include "mirror/huggingface/unproven_ranges.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
-#include <functional>
 #include <string>
-#include <vector>
 
 namespace waggle::mirror {
 
-struct HubHandlerConfig {
-  /// The Authorization header for loopback callers that send none; may return nothing. Required.
-  std::function<std::string()> node_authorization;
-  ServedCallback on_served;
-  std::function<std::vector<Endpoint>()> listeners;  ///< required
-};
+class UnhashedFiles;
+class XetStore;
 
 class HubHandler {
  public:
-  /// @param store, hub  must outlive the object
-  HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConfig config);
+  /// All must outlive the object.
+  struct Deps {
+    content::BlobStore& store;
+    HubClient& hub;
+    UnhashedFiles& unhashed;
+    XetStore& xet;
+  };
+
+  HubHandler(const Deps& deps, HubHandlerConfig config);
 
   boost::asio::awaitable<void> handle(HttpExchange& exchange);
 
@@ -37,12 +38,8 @@ class HubHandler {
     std::optional<TimePoint> stall_from;
   };
 
-  /// The Hub's form of an error.
-  [[nodiscard]] static std::string error_body(unsigned status, std::string_view message);
-
  private:
-  content::BlobStore& store_;
-  HubClient& hub_;
+  Deps deps_;
   HubHandlerConfig config_;
   UnprovenRanges unproven_;
   std::shared_ptr<Restart> restart_ =

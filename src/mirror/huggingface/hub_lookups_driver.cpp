@@ -78,7 +78,8 @@ asio::awaitable<void> HubLookups::run(std::shared_ptr<Flight> flight) {
   while (!flight->waiting.empty()) {
     const TimePoint asked_at = steady_now();
     const auto answer = co_await attempt(flight);
-    if (answer && *answer && (*answer)->source != content::Source::local)
+    const bool is_download = question.wait_max > content::SharedLookups::usual_wait;
+    if (!is_download && answer && *answer && (*answer)->source != content::Source::local)
       answer_time_ = std::max<Duration>(steady_now() - asked_at, answer_time_ * 3 / 4);
     if (answer) {
       flight->answer(*answer);

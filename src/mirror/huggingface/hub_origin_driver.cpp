@@ -25,6 +25,7 @@ class HubFileRequest final : public UpstreamRequest {
     if (!source_->signed_url.empty()) {
       open(source_->signed_url, "");
       auto head = co_await request_->start();
+      if (head) head->etag = hub_origin_etag;
       if (is_canceled_ || !error_of(head)) co_return head;
       source_->signed_url.clear();
     }
@@ -39,6 +40,7 @@ class HubFileRequest final : public UpstreamRequest {
     open(source_->url, source_->caller.authorization);
     auto head = co_await request_->start();
     if (!head) co_return head;
+    head->etag = hub_origin_etag;
     if (head->status == 429 && !head->redirected) source_->endpoint.pause(scope, head->retry_after);
     if (!error_of(head) && head->redirected && head->authorization.empty())
       source_->signed_url = head->url;

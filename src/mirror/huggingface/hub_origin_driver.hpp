@@ -9,6 +9,9 @@
 
 namespace waggle::mirror {
 
+/// The ETag of all its responses. A file at a commit never changes, whatever a CDN calls it.
+inline constexpr const char* hub_origin_etag = "\"immutable\"";
+
 /// The Hub limits its requests but the CDN does not, so the signed URL is used until it fails.
 /// @param endpoint  must outlive the origin
 /// @param file      at a commit

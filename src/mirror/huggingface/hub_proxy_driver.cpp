@@ -117,7 +117,7 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
     const auto error = co_await append_body(request.get(), &text, hub_document_bytes_max);
     if (error && error != MirrorError::too_large) co_return error;
     if (auto json = error ? std::nullopt : clean_hub_json(text)) {
-      text = std::move(json->text);
+      if (!options.keeps_xet) text = show_xet_ids(std::move(json->text), nullptr);
       if (is_rewritten) text = co_await options.rewrite(std::move(text));
       head.content_length = text.size();
     }

@@ -147,6 +147,11 @@ std::string HubRoute::display_name() const {
   return percent_decoded(kind == Kind::file ? name + "/" + path : name);
 }
 
+std::string HubRoute::plain_revision() const {
+  return revision.empty() || revision == "HEAD" || revision == "refs%2Fheads%2Fmain" ? "main"
+                                                                                     : revision;
+}
+
 HubRoute HubRoute::at(std::string_view other_revision) const {
   HubRoute route = *this;
   route.revision = other_revision;

@@ -30,6 +30,8 @@ struct HubRoute {
   [[nodiscard]] std::string display_name() const;
   /// The same route at another revision.
   [[nodiscard]] HubRoute at(std::string_view other_revision) const;
+  /// The revision in one spelling: "main" also for HEAD, for its full ref and for none.
+  [[nodiscard]] std::string plain_revision() const;
   /// "TYPE/REPO", for names and logs.
   [[nodiscard]] std::string typed_repository() const { return type + "/" + repository; }
 };
@@ -46,8 +48,9 @@ struct HubRoute {
 
 /// True for exactly `digits` lower-case hex digits.
 [[nodiscard]] bool is_lower_hex(std::string_view text, std::size_t digits);
+/// Of a git repository with SHA-1 or with SHA-256.
 [[nodiscard]] inline bool is_commit(std::string_view revision) {
-  return is_lower_hex(revision, 40);
+  return is_lower_hex(revision, 40) || is_lower_hex(revision, 64);
 }
 
 }  // namespace waggle::mirror

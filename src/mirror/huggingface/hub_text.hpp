@@ -32,10 +32,15 @@ enum class HubSizeRule : std::uint8_t {
   return user_agent.find("hf_hub/0.") != std::string_view::npos;
 }
 
-/// Later versions resume a body that is shorter than its length, and 1.x does not after a reset.
-[[nodiscard]] inline bool resumes_after_close(std::string_view user_agent) {
+/// From 1.0 on, huggingface_hub needs less time with xet. Version 0.36 needs three times more.
+[[nodiscard]] inline bool gains_by_xet(std::string_view user_agent) {
   return user_agent.find("hf_hub/") != std::string_view::npos &&
          !resumes_only_after_timeout(user_agent);
+}
+
+/// Later versions resume a body that is shorter than its length, and 1.x does not after a reset.
+[[nodiscard]] inline bool resumes_after_close(std::string_view user_agent) {
+  return gains_by_xet(user_agent);
 }
 
 }  // namespace waggle::mirror

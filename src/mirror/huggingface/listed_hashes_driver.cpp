@@ -21,8 +21,9 @@ boost::asio::awaitable<std::optional<HubRecord>> ListedHashes::find(HubRoute fil
     if (left <= Duration::zero()) break;
     const auto page = co_await read_page(route, caller, left);
     const auto entry = page->listing.entries.find(percent_decoded(file.path));
-    if (described.digest && entry != page->listing.entries.end() &&
-        entry->second.xet_id == described.digest->hex()) {
+    if (described.digest && entry != page->listing.entries.end() && entry->second.lfs_oid.empty() &&
+        !entry->second.xet_id.empty()) {
+      described.xet_id = entry->second.xet_id;
       described.digest.reset();
       co_return described;
     }

@@ -1,7 +1,9 @@
 // An entry of a tree is {"type", "path", "size", "oid"}, and for an LFS file "lfs": {"oid",
 // "size"}.
 #include "mirror/huggingface/model_listing.hpp"
+
 #include "base/files/json_text.hpp"
+#include "mirror/huggingface/hub_record.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -24,8 +26,10 @@ ModelResult<TreeFile> listed_file(const nlohmann::json& entry, const std::string
   // In a "Xet V2" repository a large file has no `lfs`, and its oid is that of a pointer.
   const bool is_xet_only = !is_lfs && !text_in(entry, "xetHash").empty();
   const std::string hash = is_xet_only ? "" : text_in(is_lfs ? *lfs : entry, "oid");
-  return TreeFile{path, size->get<std::uint64_t>(),
-                  is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
+  TreeFile file{path, size->get<std::uint64_t>(), is_lfs && is_lower_hex(hash, 64) ? hash : ""};
+  if (!is_lfs && is_commit(hash) && (hash.size() == 40 || file.size <= hub_own_git_bytes_max))
+    file.set_git_id(hash);
+  return file;
 }
 
 }  // namespace

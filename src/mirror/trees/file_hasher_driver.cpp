@@ -1,4 +1,4 @@
-// A git sha1 covers a header with the size, then the content.
+// A git id covers a header with the size, then the content.
 #include "mirror/trees/file_hasher_driver.hpp"
 
 #include "base/blob_layout.hpp"
@@ -69,12 +69,13 @@ std::string version_as_hash(const std::string& source, const std::string& versio
   return version_hash_prefix + sha256_of(as_bytes(source + "\n" + version)).hex().substr(0, 32);
 }
 
-FileHasher::FileHasher(const TreeFile& file) : expected_(file.hash) {
+FileHasher::FileHasher(const TreeFile& file) : expected_(file.hub_id()) {
   if (is_version(expected_)) return;
-  if (expected_.size() == 40) {
-    add_context(EVP_sha1());
+  if (expected_.size() == 40 || expected_ != file.hash) {
+    const EVP_MD* algorithm = expected_.size() == 40 ? EVP_sha1() : EVP_sha256();
+    add_context(algorithm);
     update(as_bytes("blob " + std::to_string(file.size) + '\0'));
-    add_context(EVP_sha1());
+    add_context(algorithm);
   } else {
     add_context(expected_.size() == 128 ? EVP_sha512() : EVP_sha256());
   }

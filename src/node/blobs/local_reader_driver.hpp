@@ -42,6 +42,7 @@ class LocalReader final : public content::BlobReader {
                                          content::Deadline deadline) override;
   [[nodiscard]] std::optional<int> complete_file_descriptor() const override;
   [[nodiscard]] std::optional<mirror::LastingFile> lasting_file() const override;
+  [[nodiscard]] bool is_proven() const override { return true; }
   void file_bytes_sent(std::uint64_t bytes) override;
 
  private:

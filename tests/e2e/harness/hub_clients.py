@@ -97,6 +97,15 @@ class HubClient:
             expect("value" in result, f"{expression}: {result}")
         return [result["value"] for result in results]
 
+    def used_xet(self):
+        """By the log that hf_xet writes."""
+        return any("s3::get_range" in log.read_text() for log in pathlib.Path(self.home).rglob("xet*.log"))
+
+    def wait_for_partial_file(self, size=8 * MIB):
+        cache = pathlib.Path(self.home, ".cache/huggingface/hub")
+        process.wait_for(lambda: any(path.stat().st_size >= size for path in cache.glob("models--*/blobs/*.incomplete")),
+                         60, "the client has written a part")
+
     def expect_snapshots(self, *repos, revision="main"):
         directories = self.evaluate(*(snapshot_call(repo, revision) for repo in repos))
         for repo, directory in zip(repos, directories, strict=True):

@@ -6,14 +6,18 @@ import os
 
 
 def git_sha1(content):
-    return hashlib.sha1(b"blob %d\0" % len(content) + content).hexdigest()
+    return git_id(content, "sha1")
+
+
+def git_id(content, algorithm):
+    return hashlib.new(algorithm, b"blob %d\0" % len(content) + content).hexdigest()
 
 
 class GitFile:
-    """A file stored in git itself. Its ETag is its git sha1."""
+    """A file stored in git itself. Its ETag is its git id."""
 
-    def __init__(self, content):
-        self._content, self.size, self.oid = content, len(content), git_sha1(content)
+    def __init__(self, content, algorithm="sha1"):
+        self._content, self.size, self.oid = content, len(content), git_id(content, algorithm)
         self.sha256 = hashlib.sha256(content).hexdigest()
 
     def read(self, offset, size):
@@ -49,15 +53,19 @@ class Repository:
     type: str = "models"  # or "datasets", "spaces"
     gated: bool = False
     private: bool = False
+    object_format: str = "sha1"  # or "sha256", as in `git init --object-format`
     readers: set = dataclasses.field(default_factory=set)
     commits: dict = dataclasses.field(default_factory=dict)  # commit: {path: GitFile or Lfs}
     refs: dict = dataclasses.field(default_factory=dict)  # "refs/heads/main", "refs/tags/v1", "refs/pr/1": commit
 
     def commit(self, files, branch="main"):
         """Makes `files` {path: bytes or Lfs} the whole content of `branch` (or "refs/pr/N"); returns the commit."""
-        tree = {path: GitFile(file) if isinstance(file, bytes) else file for path, file in files.items()}
+        tree = {path: GitFile(file, self.object_format) if isinstance(file, bytes) else file for path, file in files.items()}
+        for file in tree.values():
+            if isinstance(file, Lfs):
+                file.oid = git_id(file.pointer.encode(), self.object_format)
         summary = self.type, self.name, len(self.commits), [(path, file.oid) for path, file in tree.items()]
-        commit = hashlib.sha1(ascii(summary).encode()).hexdigest()
+        commit = hashlib.new(self.object_format, ascii(summary).encode()).hexdigest()
         self.commits[commit] = tree
         self.refs[branch if branch.startswith("refs/") else "refs/heads/" + branch] = commit
         return commit
@@ -67,6 +75,7 @@ class Repository:
 
     def resolve(self, revision="main"):
         """The commit that a branch, tag, full ref or commit names, or None."""
+        revision = "main" if revision == "HEAD" else revision
         for ref in (revision, "refs/heads/" + revision, "refs/tags/" + revision):
             if ref in self.refs:
                 return self.refs[ref]

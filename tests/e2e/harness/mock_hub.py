@@ -1,4 +1,4 @@
-"""A Hugging Face Hub on loopback, with three ports: the Hub itself, its CDN, and a xet service that only records.
+"""A Hugging Face Hub on loopback, with three ports: the Hub itself, its CDN, and its xet store.
 
     hub = MockHub(context.scratch)
     repo = hub.add("org/model", {"config.json": b"{}", "model.safetensors": Lfs(os.urandom(1 << 20))})
@@ -198,7 +198,7 @@ class MockHub:
     def config(self, **huggingface):
         """The configuration of a node that uses this Hub, with further keys of its `huggingface` section."""
         return {"huggingface": {"endpoint": self.endpoint, **huggingface},
-                "upstream": {"allow_local": [self.cdn.removeprefix("http://")]}}
+                "upstream": {"allow_local": [url.removeprefix("http://") for url in (self.cdn, self.xet)]}}
 
     def add(self, name, files, **options):
         """A Repository whose main branch holds `files`: {path: bytes or Lfs}."""
@@ -491,7 +491,25 @@ class MockHub:
                     for file in tree.values() if isinstance(file, Lfs) and request.path.endswith(file.sha256))
         return _ranged(request, file, {"ETag": f'"{file.xet_hash}"'})  # 64 hex digits, but not the sha256
 
-    @staticmethod
-    def _serve_xet(request):
+    def _serve_xet(self, request):
+        """Version 1 of the download protocol, with one xorb for each file."""
         request.kind = "xet"
-        return Response(400, body=b"This service only records its use.")
+        files = {file.xet_hash: file for repo in self._repositories.values() for tree in repo.commits.values()
+                 for file in tree.values() if isinstance(file, Lfs)}
+        call, _, name = request.path.rpartition("/")
+        if name not in files or call not in ("/v1/reconstructions", "/xorbs"):
+            return Response(404)
+        file = files[name]
+        chunks = [file.read(start, 65536) for start in range(0, file.size, 65536)]
+        xorb = b"".join(2 * (b"\0" + len(chunk).to_bytes(3, "little")) + chunk for chunk in chunks)
+        if call == "/xorbs":
+            return Response(206, body=xorb)
+        if request.token != "xet-token":
+            return Response(401)
+        first = int(re.match(r"bytes=(\d+)", request.headers.get("range", "bytes=0"))[1])
+        if first >= file.size:
+            return Response(416)
+        span = {"start": 0, "end": len(chunks)}
+        place = {"url": f"{self.xet}/xorbs/{name}", "range": span, "url_range": {"start": 0, "end": len(xorb) - 1}}
+        return _json({"offset_into_first_range": first, "fetch_info": {name: [place]},
+                      "terms": [{"hash": name, "unpacked_length": file.size, "range": span}]})

@@ -209,11 +209,12 @@ def keys_config(scratch):
     return {"objects": {"access_keys_file": path}}
 
 
-def tls_config(scratch, addresses):
+def tls_config(scratch, addresses, is_authority=True):
     """Configuration with a self-signed certificate for `addresses`."""
     certificate, key = (os.path.join(scratch.dir("keys"), name) for name in ("tls.crt", "tls.key"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
                     "-days", "2", "-subj", "/CN=waggle-e2e", "-keyout", key, "-out", certificate,
+                    *([] if is_authority else ["-addext", "basicConstraints=critical,CA:FALSE"]),
                     "-addext", "subjectAltName=" + ",".join(f"IP:{address}" for address in addresses)],
                    check=True, capture_output=True, timeout=30)
     return {"objects": {"tls_cert": certificate, "tls_key": key}}

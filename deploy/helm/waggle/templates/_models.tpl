@@ -15,6 +15,14 @@
 {{- end }}
 bind: ["0.0.0.0:{{ $hub.port }}"]
 allow: {{ $hub.service.allow | default (list "0.0.0.0/0" "::/0") | toJson }}
+{{- if not $hub.tls.existingSecret }}
+{{- $service := print (include "waggle.fullname" .) "-huggingface" }}
+{{- $hosts := list }}
+{{- range list $service (print $service "." .Release.Namespace) (print $service "." .Release.Namespace ".svc*") }}
+{{- $hosts = concat $hosts (list . (print . ":" $hub.service.port)) }}
+{{- end }}
+xet_hosts: {{ toJson $hosts }}
+{{- end }}
 {{- else if ne (int $hub.port) 30002 }}
 bind: ["127.0.0.1:{{ $hub.port }}"]
 {{- end }}

@@ -100,7 +100,7 @@ asio::awaitable<void> find_git_files(const ModelJobDeps* deps, const ListedModel
   std::set<std::uint64_t> sizes;
   for (const mirror::TreeFile& file : listed->files) {
     if (file.digest() || file.size > mirror::hub_git_file_bytes_max) continue;
-    hashes.insert(file.hash);
+    hashes.insert(file.hub_id());
     sizes.insert(file.size);
   }
   std::vector<content::NamedBlob> candidates;
@@ -111,6 +111,7 @@ asio::awaitable<void> find_git_files(const ModelJobDeps* deps, const ListedModel
   for (const content::NamedBlob& name : candidates) {
     const auto blob = co_await mirror::read_small_blob(&deps->job.store, owner, name, false);
     if (blob && (hashes.contains(mirror::git_sha1_of(*blob->bytes)) ||
+                 hashes.contains(mirror::git_sha256_of(*blob->bytes)) ||
                  hashes.contains(mirror::plain_sha1_of(*blob->bytes))))
       blobs->insert(name.digest);
   }

@@ -19,7 +19,7 @@ cache::ImagePin model_pin(const mirror::ModelReference& model, const std::string
   for (const std::string& glob : filter.include) globs += "+" + glob + "\n";
   for (const std::string& glob : filter.exclude) globs += "-" + glob + "\n";
   std::string root = sha256_of(as_bytes(globs)).to_string();
-  root.replace(pin_root_prefix.size(), pin_commit_digits, commit);
+  root.replace(pin_root_prefix.size(), pin_commit_digits, commit, 0, pin_commit_digits);
   return {Digest::parse(root).value(), model.to_string()};
 }
 

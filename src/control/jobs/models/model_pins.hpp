@@ -8,7 +8,7 @@
 
 namespace waggle::node {
 
-/// The name is the reference. The root is the commit's 40 hex digits and 24 of a hash of the
+/// The name is the reference. The root is the commit's first 40 hex digits and 24 of a hash of the
 /// filter, so pins of different files of one commit stand side by side.
 [[nodiscard]] cache::ImagePin model_pin(const mirror::ModelReference& model,
                                         const std::string& commit,

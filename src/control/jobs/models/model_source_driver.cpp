@@ -117,7 +117,7 @@ class ModelSource final : public JobSource {
 
   [[nodiscard]] std::optional<Digest> cached_git_file(const mirror::TreeFile& file) const {
     const auto kept =
-        deps_.hub.kept(deps_.hub.git_name(request_.model.info_route(), file.hash, file.size));
+        deps_.hub.kept(deps_.hub.git_name(request_.model.info_route(), file.hub_id(), file.size));
     return kept && kept->digest && job_.deps.is_here(*kept->digest) ? kept->digest : std::nullopt;
   }
 
@@ -165,15 +165,16 @@ class ModelSource final : public JobSource {
   JobStep fetch_file(FileFetch* fetch, mirror::TreeFile file) {
     const mirror::HubRoute route = route_of(file);
     if (!file.digest()) {
-      const mirror::HubRecord listed{.commit = commit(), .git_sha1 = file.hash, .size = file.size};
+      const mirror::HubRecord listed{
+          .commit = commit(), .git_id = file.hub_id(), .size = file.size};
       const auto fetched =
           co_await deps_.hub.new_git_file(route, request_.caller, listed, warm_stall_time_max);
       if (fetched) co_return co_await take_git_file(fetch, file, *fetched);
     }
     Answer described = co_await deps_.hub.describe(route, request_.caller, warm_stall_time_max);
     if (described && described->record.status == 200 && !described->record.is_cacheable()) {
-      if (!described->record.git_sha1.empty() && !file.digest())
-        file.hash = described->record.git_sha1;
+      if (!described->record.git_id.empty() && !file.digest())
+        file.set_git_id(described->record.git_id);
       described = co_await find_sha256(*fetch, file);
     }
     if (!described && described.error() == mirror::MirrorError::not_stored)
@@ -277,7 +278,7 @@ class ModelSource final : public JobSource {
     mirror::HubAnswer answer;
     answer.record = {.commit = route.revision,
                      .error_code = {},
-                     .git_sha1 = {},
+                     .git_id = {},
                      .digest = sha256_of({}),
                      .size = file.size};
     if (file.size == 0) co_return answer;

@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "base/msg.hpp"
 #include "base/text.hpp"
+#include "mirror/huggingface/hub_document.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -74,6 +75,8 @@ ListingJson tree_entry(const std::string& path, const StoredListing::Entry& entr
   if (!entry.lfs_oid.empty())
     json["lfs"] = {
         {"oid", entry.lfs_oid}, {"size", entry.size}, {"pointerSize", entry.pointer_size}};
+  if (!entry.xet_id.empty())
+    json[entry.lfs_oid.empty() ? "xetHash" : hidden_xet_key] = entry.xet_id;
   json["path"] = path;
   if (!last_commit.is_null()) json["lastCommit"] = last_commit;
   return json;
@@ -89,6 +92,11 @@ ListingAnswer file_answer(const StoredListing& listing, const HubRoute& route) {
   answer.record.commit = listing.commit;
   answer.record.size = entry.size;
   answer.record.set_entity_tag(entry.lfs_oid.empty() ? entry.oid : entry.lfs_oid);
+  if (entry.lfs_oid.empty() && listing.commit.size() == 64 && answer.record.digest) {
+    answer.record.git_id = entry.oid;
+    answer.record.digest.reset();
+  }
+  if (answer.record.git_id.empty()) answer.record.xet_id = entry.xet_id;
   if (entry.lfs_oid.empty() && answer.record.is_cacheable()) {
     answer.git_digest = entry.stored;
   } else if (entry.stored) {
@@ -170,6 +178,41 @@ ListingAnswer refs_answer(const StoredListing& listing, const HubRoute& route) {
   return listing_answer(listing, refs);
 }
 
+/// Earlier releases accept no further field, but ignore an unknown key of the refs.
+std::string refs_with_xet_ids(const StoredListing& listing) {
+  std::string ids;
+  for (const auto& [path, entry] : listing.entries) ids += entry.xet_id + ",";
+  if (ids.size() == listing.entries.size()) return listing.refs;
+  ListingJson refs = parse_ordered_json(listing.refs);
+  if (!refs.is_object()) refs = ListingJson::object();
+  refs[hidden_xet_key] = ids;
+  return dump_json(refs);
+}
+
+void take_xet_ids(StoredListing& listing) {
+  ListingJson refs = parse_ordered_json(listing.refs);
+  const std::string ids = text_in(refs, hidden_xet_key);
+  if (ids.empty()) return;
+  std::string_view rest = ids;
+  for (auto& [path, entry] : listing.entries) {
+    if (const auto id = take_until(rest, ','); is_lower_hex(id, 64)) entry.xet_id = id;
+  }
+  refs.erase(hidden_xet_key);
+  listing.refs = refs.empty() ? "" : dump_json(refs);
+}
+
+std::string encode_listing(const StoredListing& listing, const std::string& refs) {
+  MsgWriter out;
+  out.array(6).uint(stored_listing_version).str(listing.commit).boolean(listing.is_public);
+  out.str(listing.info).str(refs).array(listing.entries.size());
+  for (const auto& [path, entry] : listing.entries) {
+    out.array(7).str(path).boolean(entry.is_directory).uint(entry.size).str(entry.oid);
+    out.str(entry.lfs_oid).uint(entry.pointer_size);
+    out.bin(entry.stored ? entry.stored->to_wire() : Bytes());
+  }
+  return std::string(as_text(out.bytes()));
+}
+
 }  // namespace
 
 void StoredListing::add_page(std::string_view tree_json) {
@@ -181,9 +224,11 @@ void StoredListing::add_page(std::string_view tree_json) {
     entry.size = listed_number(listed, "size");
     entry.oid = text_in(listed, "oid");
     const auto lfs = listed.find("lfs");
+    const std::string xet_id =
+        text_in(listed, listed.contains("xetHash") ? "xetHash" : hidden_xet_key);
+    if (is_lower_hex(xet_id, 64)) entry.xet_id = xet_id;
     if (lfs == listed.end() || !lfs->is_object()) {
-      entry.xet_id = text_in(listed, "xetHash");
-      if (!entry.xet_id.empty()) entry.oid.clear();
+      if (!xet_id.empty()) entry.oid.clear();
       continue;
     }
     entry.lfs_oid = lfs->contains("oid") ? text_in(*lfs, "oid") : "*";
@@ -193,16 +238,8 @@ void StoredListing::add_page(std::string_view tree_json) {
 }
 
 std::string StoredListing::encode() const {
-  MsgWriter out;
-  out.array(6).uint(stored_listing_version).str(commit).boolean(is_public).str(info).str(refs);
-  out.array(entries.size());
-  for (const auto& [path, entry] : entries) {
-    out.array(7).str(path).boolean(entry.is_directory).uint(entry.size).str(entry.oid);
-    out.str(entry.lfs_oid)
-        .uint(entry.pointer_size)
-        .bin(entry.stored ? entry.stored->to_wire() : Bytes());
-  }
-  return std::string(as_text(out.bytes()));
+  std::string blob = encode_listing(*this, refs_with_xet_ids(*this));
+  return blob.size() <= bytes_max ? blob : encode_listing(*this, refs);
 }
 
 std::optional<StoredListing> StoredListing::decode(std::string_view blob) {
@@ -228,6 +265,7 @@ std::optional<StoredListing> StoredListing::decode(std::string_view blob) {
     if (!fields.done()) return std::nullopt;
   }
   if (!list.done() || !in.done() || !is_commit(listing.commit)) return std::nullopt;
+  take_xet_ids(listing);
   return listing;
 }
 

@@ -26,7 +26,7 @@ struct StoredListing {
     std::uint64_t pointer_size = 0;
     /// The file's sha256, if the Hub has given the file to the listing's maker.
     std::optional<Digest> stored;
-    std::string xet_id{};  ///< of a file that has no other hash; it is not encoded
+    std::string xet_id{};  ///< empty if the Hub names none, or has masked it
   };
   struct Answer {
     HubRecord record;

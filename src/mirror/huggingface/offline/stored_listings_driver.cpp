@@ -24,7 +24,7 @@ std::string StoredListings::name_of(const HubRoute& route, const std::string& sc
   // No revision has a colon.
   const std::string part = folder.empty() ? "" : sha256_of(as_bytes(folder)).hex() + ":";
   return std::string(listing_prefix) + scope + " " + hub_url_ + " " + route.typed_repository() +
-         " " + part + (route.revision.empty() ? "main" : route.revision);
+         " " + part + route.plain_revision();
 }
 
 std::string StoredListings::refusal_name(const HubRoute& route, const std::string& scope) const {

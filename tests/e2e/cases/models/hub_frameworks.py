@@ -49,6 +49,7 @@ const hub = require(process.argv[1]), repo = process.argv[2], hubUrl = process.e
   const config = await (await hub.downloadFile({repo, hubUrl, path: "config.json"})).text();
   const directory = await hub.snapshotDownload({repo, hubUrl});
   console.log(JSON.stringify([files.sort(), config, await hub.fileExists({repo, hubUrl, path: "absent"}),
+    (await hub.modelInfo({name: repo, hubUrl, additionalFields: ["sha"]})).sha,
     require("fs").statSync(directory + "/model.safetensors").size]));
 })();
 """
@@ -83,7 +84,7 @@ def _(context):
     hub.add("org/model-GGUF", {"model-Q4_K_M.gguf": Lfs(pathlib.Path(maker.home, "model.gguf")), "README.md": b"A model.\n"})
     rows = "".join(json.dumps({"text": f"row {number}"}) + "\n" for number in range(5)).encode()
     hub.add("org/data", {"README.md": b"Rows.\n", "data/train.jsonl": Lfs(rows), "data/test.jsonl": rows[:18]}, type="datasets")
-    # The mock Hub announces Xet and does not serve it, and its CDN must seem to be another host.
+    # The mock Hub's CDN must seem to be another host.
     direct = hub.endpoint.replace("127.0.0.1", "localhost")
     expected = {client: load(context, direct, client, HF_HUB_DISABLE_XET="1")[0] for client in CLIENTS}
     expect(all(expected.values()), f"no output from {[client for client in CLIENTS if not expected[client]]}")

@@ -34,7 +34,7 @@ def start(context, count=1, **config):
     return hub, *context.cluster(hub, count, {**hub.config(), **config}).nodes
 
 
-@for_versions(ALL_VERSIONS, "takes a model, a dataset and a space despite pages, a 429 and cut bodies, without xet")
+@for_versions(ALL_VERSIONS, "takes a model, a dataset and a space despite pages, a 429 and cut bodies, without the Hub's xet store")
 def _(context, version):
     hub, node = start(context)
     repos = [hub.add("org/name", model_files(), type=kind) for kind in ("models", "datasets", "spaces")]
@@ -128,20 +128,14 @@ def _(context, version):
     expect(not hub.xet_used(), "the client turned to xet")
 
 
-def wait_for_partial_file(client):
-    """The library writes in pieces of 10 MiB."""
-    wait_for(lambda: any(path.stat().st_size >= 10 * MIB for path in pathlib.Path(client.home).rglob("*.incomplete")),
-             30, "the client has written a part")
-
-
-@for_versions(VERSIONS, "resumes a file after the daemon is killed and restarted")
+@for_versions(VERSIONS, "resumes a file by HTTP after the daemon is killed and restarted")
 def _(context, version):
     hub, node = start(context, log={"level": "debug"})
     repo = hub.add("org/model", {"model.safetensors": Lfs(os.urandom(16 * MIB))})
     hub.hold_beyond(13 * MIB)
-    client = HubClient(context.scratch, version, node.huggingface)
+    client = HubClient(context.scratch, version, node.huggingface, HF_HUB_DISABLE_XET="1")
     first_run = in_background(client.attempt, snapshot_call(repo))
-    wait_for_partial_file(client)
+    client.wait_for_partial_file()
     node.kill9()
     hub.release()
     node.start().wait_ready()
@@ -153,15 +147,15 @@ def _(context, version):
     wait_for(lambda: "model.safetensors -> 206" in node.log(), 5, "the node logs a range request")
 
 
-@for_versions(ALL_VERSIONS, "never completes a file whose beginning it got corrupted")
+@for_versions(ALL_VERSIONS, "never completes by HTTP a file whose beginning it got corrupted")
 def _(context, version):
     hub, node = start(context)
     repo = hub.add("org/model", {"model.safetensors": Lfs(os.urandom(16 * MIB))})
     hub.corrupt(repo.files()["model.safetensors"], MIB, times=1)
     hub.hold_beyond(13 * MIB)
-    client = HubClient(context.scratch, version, node.huggingface)
+    client = HubClient(context.scratch, version, node.huggingface, HF_HUB_DISABLE_XET="1")
     first_run = in_background(client.attempt, snapshot_call(repo))
-    wait_for_partial_file(client)
+    client.wait_for_partial_file()
     hub.release()
     [result] = first_run.result()
     if "error" in result:

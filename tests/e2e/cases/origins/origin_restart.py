@@ -203,7 +203,7 @@ def expect_snapshot_across_restart(context, sizes):
     """The Hub gives 1 MiB/s until the first waggled has ended."""
     hub = MockHub(context.scratch)
     repo = hub.add("org/model", {f"part-{number}.bin": Lfs(os.urandom(size)) for number, size in enumerate(sizes)})
-    # The mock's xet service has no content, so the control uses the CDN as waggled does.
+    # The control uses the CDN as waggled does.
     snapshot = "hf.snapshot_download('org/model', max_workers=1)"
     _, direct = HubClient(context.scratch, "0.36", hub.endpoint).evaluate(
         "setattr(__import__('huggingface_hub.constants').constants, 'HF_HUB_DISABLE_XET', True)", snapshot)

@@ -178,6 +178,7 @@ class Origins:
         blob, commit = self.blobs[found[2]], {"X-Repo-Commit": "c" * 40}
         if found[1] == "lfs":
             return mock_hub.Response(302, {**commit, "Location": f"{self.impostor.server.endpoint}/cdn/{blob.sha256}",
-                                           "X-Linked-Etag": f'"{blob.sha256}"', "X-Linked-Size": blob.size})
+                                           "X-Linked-Etag": f'"{blob.sha256}"', "X-Linked-Size": blob.size,
+                                           "X-Xet-Hash": mock_hub.Lfs(blob.content).xet_hash})
         response = self.impostor.serve(request)
         return mock_hub.Response(response.status, {**response.headers, **commit, "ETag": f'"{blob.git_sha1}"'}, response.body)

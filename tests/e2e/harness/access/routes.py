@@ -7,8 +7,11 @@ import re
 import urllib.parse
 
 from ..clients import HOST, Answer
+from ..hub_clients import bearer
+from ..hub_content import Lfs
 from ..objects import OBJECTS_PORT
 from ..s3_client import Keys, S3Client
+from ..xet_client import json_of, terms_of, token_url
 from .content import PROTOCOL_OF
 from .origins import ANONYMOUS, FALSE_CLAIMS, FORGER, OWNER, secret_of
 
@@ -33,7 +36,7 @@ class Route:
     group: str  # routes of one group follow the same rule
     url: str  # a template; see request_for()
     kinds: tuple = tuple(PROTOCOL_OF)  # of the blobs that it can name
-    shows: str = ""  # for a listing, the attribute of the blob that it shows to a reader
+    shows: str = ""  # for a listing, the attribute of the blob that it shows to a reader, or a quoted key
     knows_size: bool = False  # the caller's own server states the right size, so a response may repeat it
 
     @property
@@ -62,6 +65,8 @@ OWN_ROUTES = (
     Route("own model", "{huggingface}/{b.place}/resolve/{b.commit}/{b.name}", _FILES),
     Route("own model", "{huggingface}/{b.place}/resolve/main/{b.name}", _FILES),
     Route("own model", "{huggingface}/api/models/{b.place}/tree/{b.commit}?recursive=true", ("LFS file",), shows="sha256"),
+    *(Route("own model", f"xet {step}", ("LFS file",), shows=shows)
+      for step, shows in (("token", '"accessToken"'), ("plan", '"unpacked_length"'), ("data", "marker"))),
     Route("own model, proxied", "{huggingface}/api/resolve-cache/models/{b.place}/{b.commit}/{b.name}", ("git file",)),
     Route("own object", "{objects}/{b.place}/{b.name}", _OBJECTS),
     Route("own object", "{presigned}", _OBJECTS),
@@ -92,13 +97,14 @@ FOREIGN_ROUTES = (
     Route("false manifest", "{mirror}/v2/{b.place}/manifests/{b.digest}?ns=guesser.test"),
     Route("false manifest", "{mirror}/v2/{b.place}/manifests/{b.name}?ns=impostor.test", knows_size=True),
     CLAIMING_MODEL,
+    Route("false name", "xet data", ("LFS file", "layer"), shows="marker"),
     Route("false name", "{huggingface}/{claims}/resolve/main/git/{b.sha256}", ("git file",), knows_size=True),
     # The path, ETag and size of the blob on another server or in another directory; its digest as a key.
     Route("lookalike", "{mirror}/blobs/{impostor}/{b.path}", _PLAIN, knows_size=True),
     Route("lookalike", "{mirror}/blobs/{store}/{claims}/{b.name}{signature}", (*_PLAIN, "backed object"), knows_size=True),
     Route("lookalike", "{mirror}/blobs/{store}/fleet/{b.name}{signature}", ("backed object",)),
     Route("lookalike", "{objects}/local/{b.digest}", shows="marker"),
-    Route("ops port", "{ops}/api/v1/blobs/{b.digest}", shows="holders"),
+    Route("ops port", "{ops}/api/v1/blobs/{b.digest}", shows='"holders"'),
 )
 
 
@@ -111,8 +117,28 @@ def s3_client(node, caller):
     return S3Client(f"http://{node.address}:{OBJECTS_PORT}", Keys(OWNER if caller == FORGER else caller, secret_of(caller)))
 
 
+def _xet_request(node, blob, route, caller):
+    """The request of the route's step. A caller who is refused an earlier step tries this one with its Hub token."""
+    own = bearer(None if caller == ANONYMOUS else secret_of(caller))
+    name, commit = (blob.place, blob.commit) if route.group == "own model" else (FALSE_CLAIMS, "c" * 40)
+    if name == FALSE_CLAIMS:
+        receive(send("HEAD", f"{node.huggingface}/{name}/resolve/main/lfs/{blob.sha256}", {**own, "User-Agent": "hf_hub/2.9"}))
+    request = token_url(node.huggingface, name, commit), own
+    if route.url == "xet token":
+        return request
+    store, answer = f"{node.huggingface}/-/xet", receive(send("GET", *request))
+    token = bearer(json_of(answer)["accessToken"]) if answer.status == 200 else own
+    request = f"{store}/v1/reconstructions/{Lfs(blob.content).xet_hash}", token
+    if route.url == "xet plan":
+        return request
+    answer = receive(send("GET", *request))
+    return (terms_of(json_of(answer))[0].url, {}) if answer.status == 200 else (f"{store}/data/0", token)
+
+
 def request_for(origins, node, blob, route, caller, form):
     """(URL, headers), with the caller's credential in the form that the route takes."""
+    if route.url.startswith("xet "):
+        return _xet_request(node, blob, route, caller)
     client, headers = s3_client(node, caller), {"Range": form.range} if form.range else {}
     if route.url == "{presigned}":
         url = client.presign(blob.place, blob.name, form.method)
@@ -151,7 +177,7 @@ def receive(connection):
 
 
 def _is_listed(answer, blob, route):
-    return ('"holders"' if route.shows == "holders" else getattr(blob, route.shows)).encode() in answer.body
+    return (route.shows if route.shows.startswith('"') else getattr(blob, route.shows)).encode() in answer.body
 
 
 def leak_in(answer, blob, route):

@@ -1,4 +1,5 @@
 // The Hub's answers as names and documents, and what the mirror says to each client version.
+#include "base/limits.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
 #include "mirror/huggingface/hub_text.hpp"
@@ -43,7 +44,7 @@ TEST_SUITE("mirror/hub_formats") {
     CHECK(HubRecord::from_name(record.to_name()) == record);
     record.set_entity_tag("W/\"" + std::string(40, 'b') + '"');
     CHECK(record.entity_tag() == std::string(40, 'b'));
-    CHECK(record.to_name().media_type == "200," + record.commit + ",," + record.git_sha1);
+    CHECK(record.to_name().media_type == "200," + record.commit + ",," + record.git_id);
     CHECK(HubRecord::from_name(record.to_name()) == record);
     record.set_entity_tag("\"abc-12\"");
     CHECK(record.entity_tag().empty());
@@ -53,15 +54,39 @@ TEST_SUITE("mirror/hub_formats") {
     const auto record = HubRecord::from_name({{}, 0, "404,x\r\ny: z,Entry\r\nNotFound,\r\n"});
     CHECK(record.value().commit.empty());
     CHECK(record.value().error_code.empty());
-    CHECK(record.value().git_sha1.empty());
+    CHECK(record.value().git_id.empty());
     CHECK_FALSE(HubRecord::from_name({{}, 0, "application/json"}));
     CHECK_FALSE(HubRecord::from_name({{}, 0, "99,,,"}));
   }
 
-  TEST_CASE("xet hashes are removed at any depth, and other text stays as it is") {
-    CHECK(clean_hub_json(R"([{"path":"a","xetHash":"1","lfs":{"xetHash":"2","size":3}}])")
-              .value()
-              .text == R"([{"path":"a","lfs":{"size":3}}])");
+  // From `git hash-object --stdin` after `git init --object-format=sha256`.
+  TEST_CASE("ids of a SHA-256 repository and xet ids fit into a name") {
+    HubRecord record;
+    record.commit = std::string(64, 'c');
+    record.size = 6;
+    record.git_id = "2cf8d83d9ee29543b34a87727421fdecb7e3f3a183d337639025de576db9ebb4";
+    CHECK(record.describes("hello\n"));
+    CHECK_FALSE(record.describes("hallo\n"));
+    CHECK(HubRecord::from_name(record.to_name()) == record);
+    record.set_entity_tag(std::string(64, 'a'));
+    for (const std::string& id : {std::string(), std::string(64, 'f')}) {
+      record.xet_id = id;
+      CHECK(HubRecord::from_name(record.to_name()) == record);
+      CHECK(record.to_name().media_type.size() <= waggle::limits::media_type_bytes_max);
+    }
+  }
+
+  TEST_CASE("xet ids are hidden until they are shown, and other text stays as it is") {
+    const std::string stored =
+        clean_hub_json(R"([{"size":3,"xetHash":"1","lfs":{"xetHash":"2","oid":"a"}}])")
+            .value()
+            .text;
+    CHECK(stored.find("xetHash") == std::string::npos);
+    CHECK(show_xet_ids(stored, nullptr) == R"([{"size":3,"lfs":{"oid":"a"}}])");
+    const auto shows = [](const std::string& oid, std::uint64_t size) {
+      return oid == "a" && size == 3;
+    };
+    CHECK(show_xet_ids(stored, shows) == R"([{"size":3,"lfs":{"oid":"a"},"xetHash":"1"}])");
     CHECK(clean_hub_json(R"({ "b": 1.0e3 })").value().text == R"({ "b": 1.0e3 })");
     CHECK_FALSE(clean_hub_json("<html>"));
     CHECK_FALSE(clean_hub_json(std::string(200, '[') + std::string(200, ']')));
