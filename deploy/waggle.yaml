@@ -47,6 +47,8 @@ upstream:
   connect_timeout: 3s           # for each of DNS, TCP, proxy and TLS
   idle_timeout: 10s             # until the response headers are complete, then between two reads
   docker_config: ""             # a docker config.json with credentials; read again whenever a registry refuses one
+  credential_provider_config: ""   # kubelet's --image-credential-provider-config; its providers are asked last
+  credential_provider_dir: ""   # kubelet's --image-credential-provider-bin-dir
   certs_dirs: [/etc/containerd/certs.d, /etc/docker/certs.d, /etc/containers/certs.d]   # runtimes' CAs and client certificates, by registry
   registries: {}                # settings by registry name; these endpoints are always allowed. For example:
   #  docker.io: { endpoint: "https://registry-1.docker.io", username: me, password_file: /etc/waggle/hub.pass }
@@ -93,6 +95,7 @@ objects:
   buckets: {}                   # backed buckets, by the name that clients use
   # buckets:
   #   weights:
+  #     provider: s3            # or gcs, which needs no endpoint, or azure
   #     endpoint: https://s3.us-east-1.amazonaws.com
   #     bucket: ""              # at the store; "": the same name
   #     region: us-east-1
@@ -128,6 +131,8 @@ kubernetes:                     # events on waggled's pod; empty names are taken
   namespace: ""
   pod: ""
   node: ""
+  startup_taint: ""             # the key of a taint that is removed from the Node once waggled is ready
+  bypass_file: ""               # the file of `waggle containerd apply --bypass-file`
   zone_label: ""                # the Node's label that fills an empty node.zone, such as topology.kubernetes.io/zone
 
 log:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 INSTALLERS = ("dev.d/hub_clients.sh", "dev.d/pull_clients.sh", "dev.d/s3_tools.sh", "dev.d/web_tools.sh", "dev.d/helm.sh",
-              "dev.d/setup.sh rules")
+              "dev.d/azurite.sh", "dev.d/setup.sh rules")
 
 
 def installer_for(reason: str) -> str | None:

@@ -46,6 +46,7 @@ struct ContainerdOptions {
   std::string release;        ///< of containerd; empty: detected
   std::vector<std::string> registries;  ///< empty: `_default` and every directory there is
   std::string mirror_ca;                ///< a PEM file, for an https mirror
+  std::string bypass_file{};            ///< for kubernetes.bypass_file
   bool is_docker = false;               ///< `config` is a daemon.json
 };
 

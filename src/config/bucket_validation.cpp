@@ -76,15 +76,43 @@ void validate_addressing(ConfigResult& result, const std::string& name,
   }
 }
 
+void validate_azure(ConfigResult& result, const std::string& name, BucketConfig& bucket) {
+  const std::string key = bucket_key(name, "endpoint");
+  bucket.endpoint = mirror::without_final_slashes(bucket.endpoint);
+  const auto url = mirror::Url::parse(bucket.endpoint);
+  if (!url || !url->userinfo.empty() || bucket.endpoint.find_first_of("?#") != std::string::npos ||
+      mirror::glob_matches("*.dfs.core.*", url->origin.host) ||
+      (url->target != "/" && mirror::glob_matches("*.blob.core.*", url->origin.host))) {
+    result.fail(result.places.contains(key) ? key : bucket_key(name),
+                "needs an endpoint such as https://ACCOUNT.blob.core.windows.net; the container "
+                "belongs in `bucket`, and a SAS in a credentials_file");
+  }
+  if (bucket.addressing == "virtual")
+    result.fail(bucket_key(name, "addressing"),
+                "Azure has no virtual-hosted style; remove this key");
+}
+
+void remove_bucket_scheme(std::string& text) {
+  for (const char* scheme : {"s3://", "gs://", "az://"}) {
+    if (mirror::to_lower(text).starts_with(scheme)) text.erase(0, 5);
+  }
+}
+
 void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig& bucket) {
   if (!is_bucket_name(name)) {
     result.fail(bucket_key(name),
                 "a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, with a "
                 "letter or digit at both ends; set `bucket` if the store uses a different name");
   }
-  validate_store_endpoint(result, name, bucket.endpoint);
+  if (bucket.provider == "gcs" && bucket.endpoint.empty())
+    bucket.endpoint = "https://storage.googleapis.com";
+  if (bucket.provider == "azure") {
+    validate_azure(result, name, bucket);
+  } else {
+    validate_store_endpoint(result, name, bucket.endpoint);
+  }
   resolve_bucket_arn(result, name, bucket.bucket);
-  if (mirror::to_lower(bucket.bucket).starts_with("s3://")) bucket.bucket.erase(0, 5);
+  remove_bucket_scheme(bucket.bucket);
   if (bucket.bucket.ends_with('/')) bucket.bucket.pop_back();
   // Old buckets at AWS have capitals and underscores, and Ceph names a tenant with a colon.
   if (!has_only(mirror::to_lower(bucket.bucket), ".-_:") || bucket.bucket.starts_with('.')) {
@@ -116,7 +144,7 @@ std::string_view grant_item_problem(std::string_view item) {
 void validate_grant_items(ConfigResult& result, const std::string& key,
                           std::vector<std::string>& items) {
   for (std::string& item : items) {
-    if (mirror::to_lower(item).starts_with("s3://")) item.erase(0, 5);
+    remove_bucket_scheme(item);
     if (const auto problem = grant_item_problem(item); !problem.empty())
       result.fail(key, in_quotes(item) + " " + std::string(problem));
   }

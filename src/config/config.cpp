@@ -71,6 +71,8 @@ class KeyBinder {
     add("upstream.connect_timeout", duration(upstream.connect_timeout));
     add("upstream.idle_timeout", duration(upstream.idle_timeout));
     add("upstream.docker_config", path(upstream.docker_config, typed_));
+    add("upstream.credential_provider_config", path(upstream.credential_provider_config, typed_));
+    add("upstream.credential_provider_dir", path(upstream.credential_provider_dir, typed_));
     add("upstream.certs_dirs", paths(upstream.certs_dirs, typed_));
     add("upstream.registries", {KeySpec::Shape::entries, {}});
     add("upstream.registries.NAME.endpoint", url(registry.endpoint));
@@ -121,6 +123,7 @@ class KeyBinder {
     add("objects.repair_after", duration(objects.repair_after));
     add("objects.upload_expiry", duration(objects.upload_expiry));
     add("objects.buckets", {KeySpec::Shape::entries, {}});
+    add("objects.buckets.NAME.provider", choice(bucket.provider, {"s3", "gcs", "azure"}));
     add("objects.buckets.NAME.endpoint", url(bucket.endpoint));
     add("objects.buckets.NAME.bucket", text(bucket.bucket));
     add("objects.buckets.NAME.region", text(bucket.region));
@@ -156,6 +159,8 @@ class KeyBinder {
     add("kubernetes.pod", text(config.kubernetes.pod));
     add("kubernetes.node", text(config.kubernetes.node));
     add("kubernetes.zone_label", text(config.kubernetes.zone_label));
+    add("kubernetes.startup_taint", text(config.kubernetes.startup_taint));
+    add("kubernetes.bypass_file", path(config.kubernetes.bypass_file, typed_));
 
     add("log.level", choice(config.log.level, {log_level_names.begin(), log_level_names.end()}));
     add("log.modules", text_map(config.log.modules));

@@ -37,6 +37,7 @@ struct BucketConfig {
   std::string addressing = "auto";
   Duration stale_if_error{};
   bool keep_uploads = true;
+  std::string provider = "s3";
   bool operator==(const BucketConfig&) const = default;
 };
 
@@ -103,6 +104,8 @@ struct Config {
     Duration connect_timeout = std::chrono::seconds(3);
     Duration idle_timeout = std::chrono::seconds(10);
     std::string docker_config;
+    std::string credential_provider_config;
+    std::string credential_provider_dir;
     std::vector<std::string> certs_dirs{"/etc/containerd/certs.d", "/etc/docker/certs.d",
                                         "/etc/containers/certs.d"};
     std::map<std::string, RegistryConfig> registries;
@@ -165,6 +168,8 @@ struct Config {
     std::string pod;
     std::string node;
     std::string zone_label;  ///< empty: the Node is not read
+    std::string startup_taint;
+    std::string bypass_file;
   } kubernetes;
   struct Log {
     std::string level = "info";

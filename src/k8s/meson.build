@@ -4,6 +4,7 @@ k8s_sources = files(
   'endpoint_slice.cpp',
   'error.cpp',
   'node_zone.cpp',
+  'own_node.cpp',
   'pod_events.cpp',
   'pod_identity.cpp',
 )

@@ -28,6 +28,8 @@ Words words_of(PodEventKind kind) {
       return {"P2PActive", "Normal", "active"};
     case PodEventKind::disconnected:
       return {"P2PDisconnected", "Warning", "disconnected"};
+    case PodEventKind::bypassed:
+      return {"P2PBypassed", "Warning", "bypassed"};
     case PodEventKind::failed:
       break;
   }
@@ -68,6 +70,11 @@ void PodEvents::see(TimePoint now, const ClusterState& cluster, const std::strin
   }
   if (cluster.from_peers > 0 && !std::exchange(active_, true))
     say(PodEventKind::active, "waggle received content from other nodes", clock);
+  const bool is_new = std::exchange(bypass_, cluster.bypass) != cluster.bypass;
+  if (!bypass_.empty() && (is_new || now - bypass_said_at_ >= bypass_period)) {
+    bypass_said_at_ = now;
+    say(PodEventKind::bypassed, "image pulls bypass waggle: " + bypass_, clock);
+  }
 }
 
 void PodEvents::say(PodEventKind kind, std::string message, const std::string& clock) {

@@ -21,6 +21,7 @@ enum class PodEventKind : std::uint8_t {
   active,        ///< Normal P2PActive: content came from another node, for the first time
   disconnected,  ///< Warning P2PDisconnected: no other member answers any more
   failed,        ///< Warning P2PFailed: nobody was found for a minute
+  bypassed,      ///< Warning P2PBypassed: the container runtime does not pull through waggle
 };
 
 /// The node's view of the cluster at one moment.
@@ -29,6 +30,7 @@ struct ClusterState {
   bool ready = false;            ///< the index is ready
   bool expects_others = false;   ///< the join hints name other nodes, or may still do so
   std::uint64_t from_peers = 0;  ///< bytes received from other nodes so far
+  std::string bypass{};          ///< see bypass_cause()
 };
 
 /// One request to the API.
@@ -46,6 +48,8 @@ class PodEvents {
  public:
   static constexpr Duration repeat_after = std::chrono::minutes(1);
   static constexpr Duration patience = std::chrono::minutes(1);
+  /// Kubernetes deletes an event after an hour, and a bypass lasts.
+  static constexpr Duration bypass_period = std::chrono::minutes(30);
   static constexpr BackoffPolicy retry_policy{std::chrono::seconds(2), std::chrono::minutes(5)};
 
   /// @param suffix  tells the events of two runs apart: a few random characters of [a-z0-9]
@@ -80,6 +84,8 @@ class PodEvents {
   bool connected_ = false;
   bool had_others_ = false;  ///< was ready with at least one other member
   bool active_ = false;
+  std::string bypass_;
+  TimePoint bypass_said_at_;
   std::map<PodEventKind, Event> events_;
   std::optional<Asked> asked_;
   Backoff backoff_{retry_policy};

@@ -20,6 +20,12 @@ bool starts_with_scheme(std::string_view typed, std::string_view scheme) {
   return iequals(trim_pasted(typed).substr(0, scheme.size()), scheme);
 }
 
+/// All three mean the node's bucket of that name, whatever its provider is.
+bool names_bucket(std::string_view typed) {
+  return starts_with_scheme(typed, s3_scheme) || starts_with_scheme(typed, "gs://") ||
+         starts_with_scheme(typed, "az://");
+}
+
 /// Browsers show these characters unescaped.
 std::string escape_pasted_url(std::string_view text) {
   constexpr std::string_view unsafe = " \"<>^`{|}";
@@ -62,13 +68,13 @@ ModelResult<void> check_object_paths(const std::vector<SelectedObject>& sorted) 
 }  // namespace
 
 bool ObjectReference::has_scheme(std::string_view typed) {
-  return starts_with_scheme(typed, s3_scheme) || starts_with_scheme(typed, "http://") ||
+  return names_bucket(typed) || starts_with_scheme(typed, "http://") ||
          starts_with_scheme(typed, "https://");
 }
 
 bool ObjectReference::is_meant(std::string_view typed) {
   if (!has_scheme(typed)) return false;
-  if (starts_with_scheme(typed, s3_scheme) || !ImageName::parse(typed)) return true;
+  if (names_bucket(typed) || !ImageName::parse(typed)) return true;
   const std::string text = to_lower(trim_pasted(typed));
   const std::string last = text.substr(text.rfind('/') + 1);
   if (text.find("/v2/") < text.find("/manifests/") && text.find("/manifests/") != std::string::npos)
@@ -78,7 +84,7 @@ bool ObjectReference::is_meant(std::string_view typed) {
 
 ModelResult<ObjectReference> ObjectReference::parse(std::string_view typed) {
   if (!has_scheme(typed)) return ModelError{"it is neither s3://BUCKET/KEY nor a URL"};
-  if (!starts_with_scheme(typed, s3_scheme)) return parse_url_reference(typed);
+  if (!names_bucket(typed)) return parse_url_reference(typed);
   const std::string_view name = typed.substr(typed.find("://") + 3);
   const std::size_t slash = std::min(name.find('/'), name.size());
   ObjectReference reference{std::string(trim_pasted(name.substr(0, slash))),

@@ -37,7 +37,7 @@ node_core_lib = static_library('waggle_node_core',
   dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_dep, config_dep, xxhash_dep])
 node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_dep, config_dep, xxhash_dep])
 
-node_deps = [node_core_dep, transfer_dep, handlers_dep, object_table_dep, ops_core_dep, spdlog_dep, json_dep]
+node_deps = [node_core_dep, transfer_dep, handlers_dep, object_table_dep, ops_core_dep, spdlog_dep, json_dep, yaml_dep]
 node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources, k8s_sources,
   'content_commands_driver.cpp',
   'content_path_driver.cpp',
@@ -82,6 +82,7 @@ node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources,
   'join/hints_driver.cpp',
   'join/kubernetes_driver.cpp',
   'join/node_zone_driver.cpp',
+  'join/own_node_driver.cpp',
   'names/cluster_lookups_driver.cpp',
   'names/cluster_names.cpp',
   'names/kept_names_driver.cpp',
@@ -105,6 +106,7 @@ node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources,
   'objects/upload_spools_driver.cpp',
   'objects/upload_writers_driver.cpp',
   'settings/core_config.cpp',
+  'settings/credential_providers_driver.cpp',
   'settings/loader_driver.cpp',
   'settings/machine_check_driver.cpp',
   'settings/secret_files_driver.cpp',

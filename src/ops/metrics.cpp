@@ -125,6 +125,10 @@ struct Metrics::Impl {
           .Add({});
   Family<Gauge>& disk_state =
       gauges("disk_state", "1 for the state of the data directory's disk, 0 for the others");
+  Gauge& bypassed =
+      gauges("runtime_bypassed",
+             "1 if the container runtime is known not to pull through waggle, otherwise 0")
+          .Add({});
   Gauge& paused = gauges("paused", "1 while transfers with peers are paused, otherwise 0").Add({});
   Gauge& objects_synced =
       gauges("objects_synced", "1 once this node has the table of local buckets, otherwise 0")
@@ -333,6 +337,8 @@ void Metrics::count_download(DownloadOutcome outcome) {
   impl_->downloads.Add({{"outcome", outcome_names.at(static_cast<std::size_t>(outcome))}})
       .Increment();
 }
+
+void Metrics::set_bypassed(bool is_bypassed) { impl_->bypassed.Set(is_bypassed ? 1 : 0); }
 
 void Metrics::count_fallback() { impl_->fallbacks.Increment(); }
 

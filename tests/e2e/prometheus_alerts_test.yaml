@@ -289,3 +289,14 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="WaggleReplicasDamaged", instance="n1"}', value: 1 }
+
+  - name: one node's containerd does not use waggle
+    interval: 5m
+    input_series:
+      - { series: 'waggle_runtime_bypassed{job="waggle", instance="n1"}', values: '1x6' }
+      - { series: 'waggle_runtime_bypassed{job="waggle", instance="n2"}', values: '1 0x5' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="WaggleBypassed", instance="n1"}', value: 1 }

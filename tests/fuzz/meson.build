@@ -7,7 +7,7 @@ fuzz_targets = {
   'object_table': object_table_dep, 'records': node_core_dep, 'writes': node_core_dep,
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_dep,
   'state_files': node_core_dep, 'text': node_core_dep, 'url': handlers_dep,
-  'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep,
+  'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep, 'cloud_formats': handlers_dep,
   'commands': [], 'hub_listing': [boost_dep, json_dep], 'provenance': xxhash_dep, 'reports': json_dep,
   's3_listing': [boost_dep, fmt_dep, xml_dep, xxhash_dep], 'snapshot_files': xxhash_dep,
   'publications': [boost_dep, fmt_dep, json_dep, zstd_dep], 'xet': [boost_dep, json_dep],

@@ -56,14 +56,20 @@ class Machine:
     def start(self, images=(IMAGE,)):
         """Up to a running containerd that has `images` (archives)."""
         self._boot()
-        with open(f"{self.home}/containerd.toml", "w") as file:
-            file.write(self.containerd_config())
-        self.containerd = self.host.scratch.start(
-            f"containerd-{self.name}", self.command("containerd", "--config", f"{self.home}/containerd.toml"))
-        wait_for(lambda: self.ctr("version", check=False), 30, f"containerd of {self.name} answers", every=0.1)
+        self._start_containerd(self.containerd_config())
         for image in images:
             self.ctr("images", "import", image)
         return self
+
+    def restart_containerd(self, config):
+        self.containerd.kill()
+        self._start_containerd(config)
+
+    def _start_containerd(self, config):
+        with open(self.path("/etc/containerd/config.toml"), "w") as file:
+            file.write(config)
+        self.containerd = self.host.scratch.start(f"containerd-{self.name}", self.command("containerd"))
+        wait_for(lambda: self.ctr("version", check=False), 30, f"containerd of {self.name} answers", every=0.1)
 
     def _boot(self):
         """Process 1 of the node: when it ends, everything on the node does."""

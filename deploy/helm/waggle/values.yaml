@@ -32,6 +32,7 @@ registries: []
 containerd:
   configure: true                # write hosts.toml files when a pod starts, take them out again when it ends
   hostsDir: /etc/containerd/certs.d   # `config_path` of containerd's configuration (k3s: /var/lib/rancher/k3s/agent/etc/containerd/certs.d)
+  configFile: ""                 # containerd's configuration, which is checked; "" = config.toml beside hostsDir
   # More directories with certificates, mounted read-only and created if missing: the rest of `config_path`.
   # null = [/etc/docker/certs.d] with the default hostsDir, else none.
   otherCertsDirs: null
@@ -42,6 +43,10 @@ containerd:
 # Credentials for upstream registries: a Secret of type kubernetes.io/dockerconfigjson.
 registryCredentials:
   existingSecret: ""
+
+# kubelet's credential providers give `preload` and `waggle warm` the node's registry logins. The paths are those of
+# kubelet's --image-credential-provider-config and --image-credential-provider-bin-dir.
+credentialProviders: { config: "", binDir: "" }
 
 # The Hugging Face mirror always listens on 127.0.0.1. With the Service, a pod reaches the mirror of its own node at
 # HF_ENDPOINT=http://waggle-huggingface.waggle, and sends its own token for gated and private repositories.
@@ -70,9 +75,9 @@ objects:
   domains: []                    # BUCKET.<domain> names a bucket; needs a wildcard in your DNS
   replicas: 2                    # copies of each object of a local bucket
   uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
-  # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, staleIfError, addressing,
-  # keepUploads, readOnly, instanceRole, and existingSecret with an AWS credentials file under `key` (credentials). For web
-  # identity, see serviceAccount.
+  # Backed buckets, by the name that clients use. Of each: provider (s3, gcs or azure), endpoint, bucket, region, revalidate,
+  # staleIfError, addressing, keepUploads, readOnly, instanceRole, and existingSecret with a credentials file under `key`
+  # (credentials). For workload identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
   buckets: {}
   # Rights by access key; a key that is not listed opens everything. `write` does not include `read`.
@@ -103,7 +108,8 @@ cache:
 # Nodes with a label get settings of their own: a DaemonSet per role. For example, with `kubectl label node N waggle/role=store`:
 #   store: { cache: { hostPath: /mnt/nvme/waggle, maxBytes: 80%, minFree: 5% } }
 #   cache-only: { cache: { maxBytes: 10GiB } }
-# Of each role: cache, config, resources, nodeSelector, preload.
+# Of each role: cache, config, resources, nodeSelector, preload, containerd, credentialProviders, image, extraVolumes,
+# extraVolumeMounts.
 roles: {}
 roleLabel: waggle/role
 
@@ -112,8 +118,10 @@ ports: { mirror: 30000, huggingface: 30002, ops: 30004, objects: 30006, cluster:
 
 tolerations: [{ operator: Exists }]
 nodeSelector: { kubernetes.io/os: linux }
-affinity: {}
+affinity: {}                     # Fargate and virtual-kubelet nodes are always excluded
+startupTaint: ""                 # the key of a taint that each pod removes from its Node once it is ready; allows patching Nodes
 priorityClassName: system-node-critical
+priorityQuota: true              # a ResourceQuota for a system- class, without which GKE creates no pod
 resources:
   requests: { cpu: 100m, memory: 256Mi }
   limits: { memory: 1Gi }
@@ -123,12 +131,15 @@ podAnnotations: {}
 podLabels: {}
 podSecurityContext: {}           # laid over the chart's; where SELinux enforces: { seLinuxOptions: { type: spc_t } }
 extraEnv: []                     # as [{ name: HTTPS_PROXY, value: "http://proxy:3128" }]
+extraVolumes: []
+extraVolumeMounts: []            # of the container waggled
 
 # For web identity on EKS: annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" }
 serviceAccount: { create: true, name: "", annotations: {} }
 rbac:
   create: true                   # Events and EndpointSlices of this namespace
   readNodes: true                # also a ClusterRole to get Nodes, for zoneLabel
+  securityContextConstraints: "" # OpenShift: the SCC that the pods may use
 zoneLabel: topology.kubernetes.io/zone   # the Node's label that gives node.zone unless config sets it; "" = none
 events: true                     # P2PConnected and others on the pods
 

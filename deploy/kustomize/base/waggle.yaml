@@ -7,6 +7,22 @@ metadata:
     # Pods that use the node's network and directories need this where Pod Security is enforced.
     pod-security.kubernetes.io/enforce: privileged
 ---
+# GKE creates pods of this priority class only in namespaces that have a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: waggle-priority
+  namespace: waggle
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+spec:
+  hard: { pods: 1M }
+  scopeSelector:
+    matchExpressions:
+      - { scopeName: PriorityClass, operator: In, values: [system-node-critical] }
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -197,6 +213,19 @@ spec:
         - operator: Exists
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
+              - key: type
+                operator: NotIn
+                values:
+                - virtual-kubelet
       initContainers:
         # The node's directory belongs to root; in there waggled gets one that its group may write.
         - name: data-dir
@@ -223,6 +252,7 @@ spec:
             - --config=/etc/containerd/config.toml
             - apply
             - --in-container
+          env: [{ name: WAGGLE_KUBERNETES_BYPASS_FILE, value: /run/waggle-bypass/causes }]
           securityContext:
             runAsGroup: 0
             runAsUser: 0
@@ -232,6 +262,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
+            - { name: bypass, mountPath: /run/waggle-bypass }
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
             - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       containers:
@@ -244,9 +275,10 @@ spec:
             - { name: WAGGLE_KUBERNETES_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: WAGGLE_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: WAGGLE_KUBERNETES_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            - { name: WAGGLE_KUBERNETES_BYPASS_FILE, value: "/run/waggle-bypass/causes" }
             - { name: WAGGLE_KUBERNETES_ZONE_LABEL, value: "topology.kubernetes.io/zone" }
             # Keep this equal to terminationGracePeriodSeconds.
-            - { name: WAGGLE_NODE_STOP_TIMEOUT, value: 300s }
+            - { name: WAGGLE_NODE_STOP_TIMEOUT, value: "300s" }
           ports:
             - { name: cluster, containerPort: 7947 }
             - { name: cluster-udp, containerPort: 7947, protocol: UDP }
@@ -282,6 +314,7 @@ spec:
             - { name: run, mountPath: /run/waggle }
             - { name: containerd-content, mountPath: /var/lib/containerd/io.containerd.content.v1.content, readOnly: true }
             - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
+            - { name: bypass, mountPath: /run/waggle-bypass, readOnly: true }
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d, readOnly: true }
             - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
         # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
@@ -301,6 +334,7 @@ spec:
             - --config=/etc/containerd/config.toml
             - apply
             - --in-container
+          env: [{ name: WAGGLE_KUBERNETES_BYPASS_FILE, value: /run/waggle-bypass/causes }]
           resources:
             requests: { cpu: 1m, memory: 4Mi }
             limits: { memory: 32Mi }
@@ -313,6 +347,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
+            - { name: bypass, mountPath: /run/waggle-bypass }
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
             - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       volumes:
@@ -326,6 +361,8 @@ spec:
           hostPath: { path: /var/lib/waggle, type: DirectoryOrCreate }
         - name: containerd-hosts
           hostPath: { path: /etc/containerd/certs.d, type: DirectoryOrCreate }
+        - name: bypass
+          emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: containerd-config
           hostPath: { path: /etc/containerd, type: DirectoryOrCreate }
         - name: certs-0

@@ -7,6 +7,22 @@ metadata:
     # Pods that use the node's network and directories need this where Pod Security is enforced.
     pod-security.kubernetes.io/enforce: privileged
 ---
+# GKE creates pods of this priority class only in namespaces that have a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: waggle-priority
+  namespace: waggle
+  labels:
+    app.kubernetes.io/name: waggle
+    app.kubernetes.io/instance: waggle
+    app.kubernetes.io/version: "0.5.0"
+spec:
+  hard: { pods: 1M }
+  scopeSelector:
+    matchExpressions:
+      - { scopeName: PriorityClass, operator: In, values: [system-node-critical] }
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -197,6 +213,19 @@ spec:
         - operator: Exists
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
+              - key: type
+                operator: NotIn
+                values:
+                - virtual-kubelet
       initContainers:
         - name: cache
           image: "localhost/waggle:0.5.0"

@@ -283,9 +283,15 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
            "/etc/containerd/certs.d); of a list A:B the first is written to");
   add_containerd_version(*verb, containerd.release);
   auto* apply = add_hosts_actions(verb, options, containerd, code);
-  apply->add_flag(
-      "--in-container", containerd.in_container,
-      "assume that directories of config_path that are not mounted may exist on the node");
+  apply->add_flag("--in-container", containerd.in_container,
+                  "assume that directories of config_path that are not mounted may exist on the "
+                  "node, and only warn of a file that cannot be changed");
+  apply
+      ->add_option(
+          "--bypass-file", containerd.bypass_file,
+          "write there why containerd would not use waggle, for waggled's kubernetes.bypass_file")
+      ->type_name("FILE")
+      ->envname("WAGGLE_KUBERNETES_BYPASS_FILE");
 }
 
 /// `waggle docker apply|show|revert`.

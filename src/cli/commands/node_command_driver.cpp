@@ -228,7 +228,8 @@ std::optional<CommandJson> run_job(const Options& options, Verb verb,
                                    const NodeCommandOptions& command) {
   const auto subject = resolve_subject(options, verb, command.what);
   if (!subject) return std::nullopt;
-  std::string authorization = subject->starts_with("s3://") ? s3_authorization() : "";
+  std::string authorization =
+      shown_subject(*subject).starts_with("s3://") ? s3_authorization() : "";
   if (verb != Verb::unpin && names_model(command.what)) {
     const auto token = read_hub_token();
     if (!token) {

@@ -175,6 +175,11 @@ ContainerdConfig parse_containerd_config(std::string_view text,
     // In 1.x an imported file replaces a plugin's whole section; 2.x merges key by key.
     if (is_1) settings = mirror::TomlValue::object();
     settings.merge_patch(more);
+    if (config.release.generation >= 2) continue;
+    config.replacing_import = static_cast<std::size_t>(&file - files.data());
+    config.import_lacks_path =
+        config.replacing_import > 0 &&
+        mirror::toml_string(mirror::toml_member(more, "registry"), "config_path").empty();
   }
   const auto& registry = mirror::toml_member(settings, "registry");
   const auto config_path = mirror::toml_string(registry, "config_path");
@@ -203,8 +208,13 @@ std::vector<ConfigFault> config_faults(const ContainerdConfig& config, const std
   }
   if (!config.file_faults.empty()) return config.file_faults;
   std::vector<ConfigFault> faults;
+  const std::string decisive_file =
+      config.replacing_file.empty()
+          ? file
+          : config.replacing_file + ", which in containerd 1.x replaces the whole CRI section of " +
+                file + ",";
   const auto set_path = fmt::format(
-      "in {} {}under [plugins.\"{}\".registry] set config_path = \"{}\"", file,
+      "in {} {}under [plugins.\"{}\".registry] set config_path = \"{}\"", decisive_file,
       config.lacks_version ? "add the first line `version = 2`, without which containerd "
                              "1.x ignores this section, and "
                            : "",
@@ -221,6 +231,11 @@ std::vector<ConfigFault> config_faults(const ContainerdConfig& config, const std
                      config.has_mirrors ? " and move its `mirrors` into hosts.toml files "
                                           "(containerd allows one of the two)"
                                         : "")});
+  } else if (config.import_lacks_path) {
+    faults.push_back(
+        {"if this is containerd 1.x, pulls by Kubernetes will never ask waggle: an imported file "
+         "drops config_path",
+         set_path + ", then restart containerd"});
   } else if (config.has_mirrors) {
     faults.push_back(
         {"containerd does not load its CRI plugin: config_path and `mirrors` are both set",

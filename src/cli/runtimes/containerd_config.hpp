@@ -42,6 +42,10 @@ struct ContainerdConfig {
   bool pulls_locally = false;  ///< a setting keeps CRI pulls out of the transfer service
   std::string section;         ///< the plugin in whose `registry` table config_path belongs
   bool lacks_version = false;  ///< 1.x ignores the file's CRI section until it says `version = 2`
+  /// The number, from 1, of the imported file whose CRI section replaces all earlier ones in 1.x.
+  std::size_t replacing_import = 0;
+  bool import_lacks_path = false;  ///< that section has no config_path
+  std::string replacing_file;      ///< its name; set by whoever read the texts
   /// Set by whoever read the texts: files whose settings are unknown, and why.
   std::vector<ConfigFault> file_faults;
   bool is_there = true;       ///< set by whoever read the text: there is such a file

@@ -1,4 +1,5 @@
 // waggle containerd|docker apply, show, revert: carries out the plans of hosts_plan.hpp.
+#include "base/user_text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
@@ -199,6 +200,27 @@ std::string mirror_problem(const ContainerdOptions& options, ContainerdRelease r
   return why.empty() ? "" : "--mirror-ca: " + why;
 }
 
+/// A pod cannot see containerd's release, but waggled learns it from the Node. So there is a line
+/// for each release that reads the files differently: see k8s::bypass_cause().
+void write_bypass_file(ContainerdOptions options, const std::vector<Outcome>& outcomes) {
+  const auto failed = std::ranges::find_if(outcomes, &Outcome::failed);
+  const std::string given = options.release;
+  std::string text;
+  if (std::error_code error; !fs::exists(options.config, error))
+    text =
+        "k3s the containerd of k3s and RKE2 has other directories; use the chart's "
+        "platforms/k3s.yaml or rke2.yaml\n";
+  for (const char* release : {"1.0", "2.0", "2.1", "2.2"}) {
+    if (given.empty()) options.release = release;
+    std::vector<std::string> causes = Place(options).needs.lines;
+    if (failed != outcomes.end())
+      causes.push_back(failed->file + " is without waggle: " + failed->message);
+    text += fmt::format("{} {}\n", release, causes.empty() ? "" : printable_text(causes.front()));
+  }
+  if (const auto written = replace_text(options.bypass_file, text, public_file_mode); !written)
+    print_error("cannot write " + options.bypass_file + ": " + written.error().message());
+}
+
 }  // namespace
 
 int run_containerd_apply(const Options& options, const ContainerdOptions& containerd) {
@@ -219,9 +241,18 @@ int run_containerd_apply(const Options& options, const ContainerdOptions& contai
     request.mirror_ca = fs::absolute(containerd.mirror_ca, error).string();
   if (containerd.resolve_tags) request.tags = TagPolicy::always;
   if (containerd.pull_only) request.tags = TagPolicy::never;
-  if (containerd.refresh && stale_directories(place.tree).empty()) return exit_ok;
-  return report_setup(options, carry_out(place, plan_apply(place.tree, request)), &Outcome::file,
-                      place.needs);
+  auto changes = plan_apply(place.tree, request);
+  const bool is_current =
+      containerd.refresh && !needs_refresh(place.tree, changes, containerd.in_container);
+  for (HostsChange& change : changes) {
+    if (is_current) change.action = HostsChange::Action::none;
+  }
+  const auto outcomes = carry_out(place, changes);
+  if (!containerd.bypass_file.empty()) write_bypass_file(containerd, outcomes);
+  const int status =
+      is_current ? exit_ok : report_setup(options, outcomes, &Outcome::file, place.needs);
+  // A failing init container would keep waggled from serving the other registries.
+  return containerd.in_container ? exit_ok : status;
 }
 
 int run_containerd_show(const Options& options, const ContainerdOptions& containerd) {

@@ -122,6 +122,7 @@ ContainerdConfig load_containerd_config(const std::string& file, const std::stri
   auto config = parse_containerd_config(text, imported, known);
   std::error_code error;
   config.is_there = fs::exists(file, error);
+  if (config.replacing_import > 0) config.replacing_file = files.at(config.replacing_import).path;
   for (const auto& [path, content] : files) {
     // Only 1.x insists that an imported file exists.
     if (config.release.generation != 1 && !fs::exists(path, error)) continue;
@@ -163,15 +164,20 @@ HostsTree load_hosts_tree(const std::vector<std::string>& roots, const std::stri
 DockerFiles load_docker_files(const std::string& file, std::string hosts_dir) {
   if (hosts_dir.empty()) hosts_dir = fs::path(file).replace_filename("certs.d").string();
   hosts_dir = mirror::without_final_slashes(hosts_dir);
-  const auto content = read_text_file(file);
+  auto content = read_text_file(file);
   const std::string pid(
       mirror::trim_pasted(read_text(parse_docker_config(content.bytes).pid_file)));
   const std::string flags = pid.empty() ? "" : read_text("/proc/" + pid + "/cmdline");
+  const std::string other = dockerd_config_file(flags);
+  if (!other.empty()) content = read_text_file(fs::path("/proc") / pid / "cwd" / other);
   DockerFiles files{parse_docker_config(content.bytes, flags),
                     load_hosts_tree({hosts_dir}, hosts_dir, recent_containerd)};
   std::error_code error;
   if (!content.problem.empty() && (fs::exists(file, error) || error))
     files.config.problem = content.problem;
+  if (!other.empty() && !(content.problem + files.config.problem).empty())
+    files.config.problem = "is replaced by dockerd's --config-file " + other + ", which " +
+                           (content.problem.empty() ? files.config.problem : content.problem);
   files.tree.runtime = "docker";
   files.tree.excluded = files.config.excluded;
   return files;

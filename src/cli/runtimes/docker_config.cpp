@@ -41,6 +41,12 @@ void exclude_insecure(DockerConfig& config, const std::string& entry) {
 
 }  // namespace
 
+std::string dockerd_config_file(std::string_view command_line) {
+  const auto files =
+      docker_list(nlohmann::ordered_json::object(), "", command_line, "--config-file");
+  return files.empty() ? "" : files.back();
+}
+
 DockerConfig parse_docker_config(std::string_view daemon_json, std::string_view command_line) {
   const std::string text = decode_user_text(daemon_json);
   const auto settings =

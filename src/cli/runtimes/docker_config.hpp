@@ -22,6 +22,9 @@ struct DockerConfig {
   std::map<std::string, std::string> excluded;
 };
 
+/// The value of --config-file; empty if there is none. @param command_line  as in /proc/PID/cmdline
+[[nodiscard]] std::string dockerd_config_file(std::string_view command_line);
+
 /// @param daemon_json   empty if there is no such file
 /// @param command_line  of the running dockerd, with a NUL after each word
 /// @source moby daemon/hosts.go: mergeLegacyConfig

@@ -249,4 +249,17 @@ std::vector<std::string> stale_directories(const HostsTree& tree) {
   return stale;
 }
 
+bool needs_refresh(const HostsTree& tree, const std::vector<HostsChange>& changes,
+                   bool was_applied) {
+  const auto has_block = [&](const HostsChange& change) {
+    return remove_mirror(current_text(tree, change.name)).removed;
+  };
+  const auto lacks_block = [&](const HostsChange& change) {
+    return change.action == Action::write && !has_block(change);
+  };
+  return !stale_directories(tree).empty() ||
+         (std::ranges::any_of(changes, lacks_block) &&
+          (was_applied || std::ranges::any_of(changes, has_block)));
+}
+
 }  // namespace waggle::cli

@@ -49,4 +49,10 @@ struct HostsRequest {
 /// certificate was added or removed, or waggle's `_default` hides a new directory.
 [[nodiscard]] std::vector<std::string> stale_directories(const HostsTree& tree);
 
+/// True if `apply --refresh` should make the changes: a route is stale, or a file has lost waggle's
+/// block or is new.
+/// @param was_applied  false: that counts only while another file still has the block
+[[nodiscard]] bool needs_refresh(const HostsTree& tree, const std::vector<HostsChange>& changes,
+                                 bool was_applied);
+
 }  // namespace waggle::cli

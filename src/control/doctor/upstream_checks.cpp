@@ -100,9 +100,10 @@ Finding judge_hub(const DoctorFacts::Login& hub) {
 /// AccessDenied is not among these: a valid key may be allowed to read objects but not to list.
 /// @source Amazon S3 API reference, "Error responses"
 bool refuses_key(const DoctorFacts::Bucket& bucket) {
-  constexpr std::array<std::string_view, 8> codes = {
-      "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken",         "InvalidToken",
-      "InvalidTokenId",     "InvalidSecurity",       "TokenRefreshRequired", "AllAccessDisabled"};
+  constexpr std::array<std::string_view, 9> codes = {
+      "AuthenticationFailed", "InvalidAccessKeyId",   "SignatureDoesNotMatch",
+      "ExpiredToken",         "InvalidToken",         "InvalidTokenId",
+      "InvalidSecurity",      "TokenRefreshRequired", "AllAccessDisabled"};
   return bucket.listing.status == 401 || bucket.error_code.starts_with("Authorization") ||
          std::ranges::find(codes, bucket.error_code) != codes.end();
 }
@@ -114,10 +115,10 @@ Finding judge_bucket(const DoctorFacts::Bucket& bucket) {
       "the S3 store of bucket " + bucket.name + " (" + listing.endpoint + ")";
   const bool has_file = !listing.credentials_file.empty();
   const std::string set_key =
-      has_file
-          ? "write a valid access key and secret to " + listing.credentials_file + " (" + key +
-                ".credentials_file); no reload is needed"
-          : "correct waggled's AWS_* variables or its role, or set " + key + ".credentials_file";
+      has_file ? "write a valid access key and secret to " + listing.credentials_file + " (" + key +
+                     ".credentials_file); no reload is needed"
+               : "correct waggled's AWS_*, AZURE_* or GOOGLE_* variables or its role, or set " +
+                     key + ".credentials_file";
   if (bucket.lacks_credentials) {
     return {Level::fail, "buckets", "this node cannot get credentials for " + subject, set_key};
   }

@@ -1,6 +1,7 @@
 // posix_spawn, a pipe each way, and a clock.
 #include "http/auth/credential_helper_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/text.hpp"
 #include "http/error.hpp"
@@ -10,9 +11,11 @@
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <csignal>
 #include <optional>
 
@@ -35,17 +38,27 @@ std::optional<Pipe> make_pipe() {
 }
 
 /// The child's pid, or nullopt when there is no such program.
-std::optional<pid_t> start(const std::string& program, const Pipe& input, const Pipe& output) {
+std::optional<pid_t> start(std::vector<std::string> command, std::vector<std::string> environment,
+                           const Pipe& input, const Pipe& output) {
   posix_spawn_file_actions_t actions{};
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawn_file_actions_adddup2(&actions, input.read.get(), STDIN_FILENO);
   ::posix_spawn_file_actions_adddup2(&actions, output.write.get(), STDOUT_FILENO);
-  std::string name = program;
-  std::string verb = "get";
-  std::array<char*, 3> arguments = {name.data(), verb.data(), nullptr};
+  const auto pointers_to = [](std::vector<std::string>& words) {
+    std::vector<char*> pointers(words.size() + 1);
+    std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
+    return pointers;
+  };
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view own = *entry;
+    const auto replaces_it = [own](const std::string& set) {
+      return set.starts_with(own.substr(0, own.find('=') + 1));
+    };
+    if (std::ranges::none_of(environment, replaces_it)) environment.emplace_back(own);
+  }
   pid_t child = 0;
-  const int failed =
-      ::posix_spawnp(&child, program.c_str(), &actions, nullptr, arguments.data(), environ);
+  const int failed = ::posix_spawnp(&child, command.front().c_str(), &actions, nullptr,
+                                    pointers_to(command).data(), pointers_to(environment).data());
   ::posix_spawn_file_actions_destroy(&actions);
   if (failed != 0) return std::nullopt;
   return child;
@@ -70,6 +83,33 @@ std::optional<std::string> read_answer(int descriptor, Duration time_max) {
   return std::nullopt;
 }
 
+/// Its output; nullopt if it fails or takes too long.
+std::optional<std::string> run_login_program(std::vector<std::string> command,
+                                             std::vector<std::string> environment,
+                                             const std::string& question, Duration time_max) {
+  auto input = make_pipe();
+  auto output = make_pipe();
+  if (question.size() > PIPE_BUF || !input || !output) return std::nullopt;
+  // The question is shorter than any pipe's buffer. It is written before the helper starts, because
+  // a helper may exit without reading it, and a later write would then fail.
+  if (::write(input->write.get(), question.data(), question.size()) !=
+      static_cast<ssize_t>(question.size())) {
+    return std::nullopt;
+  }
+  input->write.reset();
+  const auto child = start(std::move(command), std::move(environment), *input, *output);
+  if (!child) return std::nullopt;
+  input->read.reset();
+  output->write.reset();
+  auto answer = read_answer(output->read.get(), time_max);
+  if (!answer) ::kill(*child, SIGKILL);
+  int status = 0;
+  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (!answer || !WIFEXITED(status) || WEXITSTATUS(status) != 0) return std::nullopt;
+  return answer;
+}
+
 /// Docker Hub's entry has the name it had in the registry's first version.
 std::string server_name(const std::string& registry) {
   return registry == "docker.io" ? "https://index.docker.io/v1/" : registry;
@@ -83,28 +123,28 @@ Result<Credential> ask_credential_helper(const std::string& helper, const std::s
     return c == '-' || c == '_' ||
            (is_token_char(c) && std::isalnum(static_cast<unsigned char>(c)) != 0);
   });
-  auto input = make_pipe();
-  auto output = make_pipe();
-  if (!is_name || !input || !output) return MirrorError::no_credential;
-  // The question is shorter than any pipe's buffer. It is written before the helper starts, because
-  // a helper may exit without reading it, and a later write would then fail.
-  const std::string question = server_name(registry) + "\n";
-  if (::write(input->write.get(), question.data(), question.size()) !=
-      static_cast<ssize_t>(question.size())) {
-    return MirrorError::no_credential;
-  }
-  input->write.reset();
-  const auto child = start("docker-credential-" + helper, *input, *output);
-  if (!child) return MirrorError::no_credential;
-  input->read.reset();
-  output->write.reset();
-  const auto answer = read_answer(output->read.get(), time_max);
-  if (!answer) ::kill(*child, SIGKILL);
-  int status = 0;
-  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
-  }
-  if (!answer || !WIFEXITED(status) || WEXITSTATUS(status) != 0) return MirrorError::no_credential;
+  const auto answer = is_name ? run_login_program({"docker-credential-" + helper, "get"}, {},
+                                                  server_name(registry) + "\n", time_max)
+                              : std::nullopt;
+  if (!answer) return MirrorError::no_credential;
   return parse_helper_answer(*answer);
+}
+
+Result<Credential> ask_credential_provider(const CredentialProvider& provider,
+                                           const std::string& registry,
+                                           const std::string& repository) {
+  const nlohmann::json request = {{"apiVersion", provider.api_version},
+                                  {"kind", "CredentialProviderRequest"},
+                                  {"image", registry + "/" + repository}};
+  const auto answer = run_login_program(provider.command, provider.environment,
+                                        dump_json(request) + "\n", credential_provider_time_max);
+  const nlohmann::json response = parse_json(answer.value_or(""));
+  if (!response.contains("auth")) return MirrorError::no_credential;
+  const auto logins =
+      DockerConfig::parse(dump_json(nlohmann::json{{"auths", response.at("auth")}}));
+  const auto login = logins ? logins->find(registry, repository) : std::nullopt;
+  if (!login) return MirrorError::no_credential;
+  return *login;
 }
 
 }  // namespace waggle::mirror

@@ -1,9 +1,10 @@
-// Programs that docker's config.json names for credentials: docker-credential-ecr-login and the
-// like.
+// Programs that give registry logins: Docker's credential helpers and kubelet's credential
+// providers.
 #pragma once
 
 #include "base/error.hpp"
 #include "base/time.hpp"
+#include "http/auth/credential_provider.hpp"
 #include "http/auth/docker_config.hpp"
 
 #include <string>
@@ -22,5 +23,13 @@ inline constexpr Duration credential_helper_time_max = std::chrono::seconds(5);
 [[nodiscard]] Result<Credential> ask_credential_helper(
     const std::string& helper, const std::string& registry,
     Duration time_max = credential_helper_time_max);
+
+/// A provider asks a metadata service and then the registry's API.
+inline constexpr Duration credential_provider_time_max = std::chrono::seconds(15);
+
+/// The same for a provider.
+[[nodiscard]] Result<Credential> ask_credential_provider(const CredentialProvider& provider,
+                                                         const std::string& registry,
+                                                         const std::string& repository);
 
 }  // namespace waggle::mirror

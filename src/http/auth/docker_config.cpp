@@ -242,6 +242,12 @@ std::optional<Credential> DockerConfig::find(std::string_view registry,
   return all.empty() ? std::nullopt : std::optional(all.front());
 }
 
+bool matches_image(std::string_view pattern, std::string_view registry,
+                   std::string_view repository) {
+  const std::string host = canonical_registry(take_until(pattern, '/'));
+  return registry_matches(host, canonical_registry(registry)) && repository.starts_with(pattern);
+}
+
 std::optional<Credential> parse_authorization(std::string_view value) {
   const auto space = value.find(' ');
   if (space == std::string_view::npos) return std::nullopt;

@@ -59,6 +59,10 @@ class DockerConfig {
   std::map<std::string, std::string> helpers_;  ///< by canonical registry; "": for all others
 };
 
+/// By the rule of DockerConfig::find_all(). @param pattern  HOST[:PORT][/PATH]
+[[nodiscard]] bool matches_image(std::string_view pattern, std::string_view registry,
+                                 std::string_view repository);
+
 /// What a credential helper prints. MirrorError::no_credential for anything but Username and
 /// Secret.
 [[nodiscard]] Result<Credential> parse_helper_answer(std::string_view json);

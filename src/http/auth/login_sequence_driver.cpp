@@ -1,6 +1,7 @@
 // Which login comes next, and what a refusal says about the one before it.
 #include "http/auth/login_sequence_driver.hpp"
 
+#include "http/auth/credential_helper_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <algorithm>
@@ -68,7 +69,9 @@ asio::awaitable<Result<NextStep>> LoginSequence::advance(unsigned status,
       auth_->remember(route_, origin_, {*challenge_, is_registry_, std::nullopt});
   }
   if (!untried_) co_await load_logins();
-  while (!untried_->empty() && !canceled_) {
+  while (!canceled_) {
+    if (untried_->empty()) co_await add_provider_login();
+    if (untried_->empty()) break;
     const Login login = untried_->front();
     untried_->pop_front();
     co_await try_login(login);
@@ -140,12 +143,37 @@ asio::awaitable<void> LoginSequence::add_node_logins(std::string registry, std::
   };
   if (const auto user = store.configured(registry)) add(*user);
   if (const std::string helper = store.docker().helper(registry); !helper.empty()) {
-    const auto ask = [&](auto done) { auth_->async_ask_helper(helper, registry, std::move(done)); };
+    const auto ask = [&](auto done) {
+      auth_->async_ask_helper(
+          {helper, registry}, [=] { return ask_credential_helper(helper, registry); },
+          std::move(done));
+    };
     const auto found = co_await await_callback<Credential>(ask);
     if (found) add(*found);
   }
   for (const Credential& credential : store.docker().find_all(registry, repository))
     add(credential);
+}
+
+asio::awaitable<void> LoginSequence::add_provider_login() {
+  const auto& providers = route_.rules->config.credential_providers;
+  if (!is_registry_ || without_node_login_ || token_server_error_ || route_.repository.empty())
+    co_return;
+  while (untried_->empty() && next_provider_ < providers.size()) {
+    const CredentialProvider& provider = providers[next_provider_++];
+    const auto matches = [this](const std::string& pattern) {
+      return matches_image(pattern, route_.registry, route_.repository);
+    };
+    if (std::ranges::none_of(provider.images, matches)) continue;
+    const auto ask = [&](auto done) {
+      auth_->async_ask_helper(
+          {provider.command.front(), route_.registry + "/" + route_.repository},
+          std::bind_front(ask_credential_provider, provider, route_.registry, route_.repository),
+          std::move(done));
+    };
+    const auto found = co_await await_callback<Credential>(ask);
+    if (found) untried_->push_back({Login::Owner::node, *found});
+  }
 }
 
 asio::awaitable<void> LoginSequence::try_login(Login login) {

@@ -49,6 +49,8 @@ class LoginSequence {
 
  private:
   boost::asio::awaitable<void> load_logins();
+  /// kubelet's providers come last, so that a slow one delays no pull that has its own login.
+  boost::asio::awaitable<void> add_provider_login();
   boost::asio::awaitable<void> add_node_logins(std::string registry, std::string repository);
   /// Makes the login the current one, unless it is known to be refused or gets no token.
   boost::asio::awaitable<void> try_login(Login login);
@@ -75,6 +77,7 @@ class LoginSequence {
   boost::system::error_code token_server_error_;  ///< once set, no more tokens are requested
   std::function<void()> cancel_wait_;
   bool canceled_ = false;
+  std::size_t next_provider_ = 0;
 };
 
 }  // namespace waggle::mirror

@@ -3,7 +3,6 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
-#include "http/auth/credential_helper_driver.hpp"
 
 namespace waggle::mirror {
 namespace {
@@ -99,18 +98,18 @@ void UpstreamAuth::forget_token(const UpstreamRoute& route, const AuthChallenge&
     tokens_.forget(token_key(route, challenge, login));
 }
 
-void UpstreamAuth::async_ask_helper(const std::string& helper, const std::string& registry,
+void UpstreamAuth::async_ask_helper(const HelperKey& key, std::function<Result<Credential>()> ask,
                                     std::function<void(Result<Credential>)> done) {
-  const HelperKey key{helper, registry};
   auto& waiters = helper_waiters_[key];
   waiters.push_back(std::move(done));
   if (waiters.size() > 1) return;
   if (!helpers_) helpers_.emplace(1);
-  post_task(*helpers_, [weak = weak_from_this(), executor = pool_->executor, key] {
-    post_task(executor, [weak, key, found = ask_credential_helper(key.first, key.second)] {
-      if (const auto self = weak.lock()) answer_all(self->helper_waiters_, key, found);
-    });
-  });
+  post_task(*helpers_,
+            [weak = weak_from_this(), executor = pool_->executor, key, ask = std::move(ask)] {
+              post_task(executor, [weak, key, found = ask()] {
+                if (const auto self = weak.lock()) answer_all(self->helper_waiters_, key, found);
+              });
+            });
 }
 
 void UpstreamAuth::note_refusal(const std::string& what, boost::system::error_code why) {

@@ -62,8 +62,9 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
   void forget_token(const UpstreamRoute& route, const AuthChallenge& challenge, const Login& login,
                     const std::string& authorization);
 
-  /// Runs a Docker credential helper on a thread; concurrent calls share a run.
-  void async_ask_helper(const std::string& helper, const std::string& registry,
+  using HelperKey = std::pair<std::string, std::string>;  ///< the program, and what it is asked
+  /// Runs a credential helper or provider on a thread; concurrent calls share a run.
+  void async_ask_helper(const HelperKey& key, std::function<Result<Credential>()> ask,
                         std::function<void(Result<Credential>)> done);
 
   /// @param what  names the credential and what it was refused for
@@ -74,7 +75,6 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
 
  private:
   using MemoryKey = std::tuple<std::string, std::string, Origin>;  ///< registry, repository, origin
-  using HelperKey = std::pair<std::string, std::string>;           ///< helper, registry
   struct RefusedLogin {
     boost::system::error_code why;
     TimePoint at;

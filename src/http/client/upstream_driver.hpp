@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/time.hpp"
 #include "http/auth/auth_challenge.hpp"
+#include "http/auth/credential_provider.hpp"
 #include "http/client/upstream_failures.hpp"
 #include "http/range.hpp"
 
@@ -46,6 +47,7 @@ inline constexpr std::uint64_t password_file_bytes_max = 64 * 1024;
 struct UpstreamConfig {
   std::map<std::string, RegistryConfig> registries;  ///< by registry name as in `ns`
   std::string docker_config;                         ///< path of a docker config.json; empty: none
+  std::vector<CredentialProvider> credential_providers;
   std::vector<std::string> certs_dirs;  ///< where runtimes keep CAs and client certificates
   Duration connect_timeout = std::chrono::seconds(3);  ///< TCP, proxy, TLS each; DNS twice
   Duration idle_timeout = std::chrono::seconds(10);    ///< until the head is complete; then between

@@ -24,8 +24,7 @@ constexpr Duration names_settle_time = std::chrono::seconds(10);
 }  // namespace
 
 Discovery::Discovery(const asio::any_io_executor& executor, const Config& config,
-                     std::uint64_t seed, CoreLoop& core, const ops::Metrics& metrics,
-                     Network network)
+                     std::uint64_t seed, CoreLoop& core, ops::Metrics& metrics, Network network)
     : executor_(executor),
       core_(core),
       metrics_(metrics),
@@ -34,7 +33,7 @@ Discovery::Discovery(const asio::any_io_executor& executor, const Config& config
 
 void Discovery::start() {
   hints_.start();
-  if (kubernetes_.has_events()) spawn(executor_, report_to_kubernetes());
+  if (kubernetes_.has_work()) spawn(executor_, report_to_kubernetes());
 }
 
 bool Discovery::is_alone() const { return core_.distributor().gossip().live().size() <= 1; }
@@ -63,6 +62,7 @@ asio::awaitable<void> Discovery::report_to_kubernetes() {
                                   .ready = core_.is_ready(),
                                   .expects_others = gossip.expects_members() || names_settle,
                                   .from_peers = metrics_.peer_bytes()});
+    metrics_.set_bypassed(kubernetes_.is_bypassed());
     co_await sleep_for(kubernetes_interval);
   }
 }

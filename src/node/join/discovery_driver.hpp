@@ -32,7 +32,7 @@ class Discovery {
   /// @param seed  for the jitter of name lookups
   /// @param core, metrics  must outlive the object
   Discovery(const boost::asio::any_io_executor& executor, const Config& config, std::uint64_t seed,
-            CoreLoop& core, const ops::Metrics& metrics, Network network);
+            CoreLoop& core, ops::Metrics& metrics, Network network);
 
   void start();
   /// Periodic work: a node that finds itself alone resolves its join names at once.
@@ -45,7 +45,7 @@ class Discovery {
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
-  const ops::Metrics& metrics_;
+  ops::Metrics& metrics_;
   KubernetesDriver kubernetes_;
   HintsDriver hints_;
 };

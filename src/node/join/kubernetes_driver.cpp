@@ -43,7 +43,8 @@ std::string time_of_day() {
 
 KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
                                    const Config::Kubernetes& config, std::function<bool()> alone)
-    : alone_(std::move(alone)) {
+    : alone_(std::move(alone)),
+      node_(config, std::bind_front(&KubernetesDriver::note_failure, this)) {
   const auto api = k8s::api_of_this_pod();
   if (!api) {
     if (config.events == "on")
@@ -97,7 +98,9 @@ void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(Na
       });
 }
 
-void KubernetesDriver::see(TimePoint now, const k8s::ClusterState& cluster) {
+void KubernetesDriver::see(TimePoint now, k8s::ClusterState cluster) {
+  node_.upkeep(now, cluster.ready, api_.get());
+  cluster.bypass = node_.bypass();
   if (!events_) return;
   events_->see(now, cluster, time_of_day());
   send_events();

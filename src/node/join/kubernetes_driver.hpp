@@ -1,5 +1,5 @@
-// What the daemon has to do with Kubernetes when it runs in a pod: events on that pod, and
-// addresses behind `k8s:` hints. All of it may fail without harm.
+// What the daemon has to do with Kubernetes when it runs in a pod: events on that pod, its Node,
+// and addresses behind `k8s:` hints. All of it may fail without harm.
 #pragma once
 
 #include "base/io/name_lookup_driver.hpp"
@@ -8,6 +8,7 @@
 #include "k8s/api_driver.hpp"
 #include "k8s/pod_events.hpp"
 #include "node/join/hint_book.hpp"
+#include "node/join/own_node_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 
@@ -29,9 +30,10 @@ class KubernetesDriver {
   void ask_service(const HintQuery& query, std::function<void(NameAnswer)> answer,
                    std::function<void()> changed);
 
-  [[nodiscard]] bool has_events() const { return events_.has_value(); }
+  [[nodiscard]] bool has_work() const { return events_ || node_.has_work(); }
+  [[nodiscard]] bool is_bypassed() const { return !node_.bypass().empty(); }
   /// What the pod's events tell. Cheap; call it every second or so.
-  void see(TimePoint now, const k8s::ClusterState& cluster);
+  void see(TimePoint now, k8s::ClusterState cluster);
 
  private:
   void send_events();
@@ -39,6 +41,7 @@ class KubernetesDriver {
 
   std::optional<k8s::PodEvents> events_;
   std::function<bool()> alone_;
+  OwnNode node_;
   std::set<std::string> noted_;    ///< failures already in the log
   std::set<std::string> watched_;  ///< services
   std::unique_ptr<k8s::ApiDriver>

@@ -131,7 +131,7 @@ void ObjectServer::reconfigure(const Config& config) {
 
 void ObjectServer::set_stores(const Config& config) {
   const mirror::s3::StoreServices services{
-      names_timer_.get_executor(), &deps_.upstream, aws_environment(),
+      names_timer_.get_executor(), &deps_.upstream, cloud_environment(),
       [&metrics = deps_.metrics](const auto& head) { count_answer(metrics, head); },
       [](const std::string& line) { logger(LogModule::objects).warn("{}", line); }};
   const std::map<std::string, BucketConfig>& wanted = config.objects.buckets;

@@ -7,9 +7,14 @@
 #include "http/client/proxy.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/settings/credential_providers_driver.hpp"
 #include "node/settings/secret_files_driver.hpp"
 #include "node/settings/settings_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+
+#include <fcntl.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -17,10 +22,6 @@
 #include <string>
 #include <system_error>
 #include <utility>
-
-#include <fcntl.h>
-#include <sys/un.h>
-#include <unistd.h>
 
 namespace waggle::node {
 namespace {
@@ -166,6 +167,10 @@ void check_upstream(ConfigResult& result) {
     const char* const key = "upstream.docker_config";
     if (auto problem = mirror::docker_config_problem(upstream.docker_config); !problem.empty())
       result.file_warnings.push_back({result.place_of(key), key, std::move(problem)});
+  }
+  for (std::string& problem : load_credential_providers(result.config.upstream).problems) {
+    const char* const key = "upstream.credential_provider_config";
+    result.file_warnings.push_back({result.place_of(key), key, std::move(problem)});
   }
   const mirror::ProxySettings proxies(upstream.https_proxy, upstream.http_proxy, upstream.no_proxy);
   for (const std::string& problem : proxies.problems())

@@ -53,8 +53,10 @@ void inspect_token(SecretFile& file) {
 }
 
 void inspect_credentials(SecretFile& file, const BucketConfig& bucket) {
-  const auto read = mirror::s3::inspect_credentials_file(mirror::s3::plan_credentials(
-      file.path, bucket.instance_role, bucket.region, aws_environment()));
+  const auto read = mirror::s3::inspect_credentials_file(mirror::s3::plan_store_credentials(
+      {mirror::s3::provider_named(bucket.provider), bucket.endpoint, file.path,
+       bucket.instance_role, bucket.region},
+      cloud_environment()));
   if (const auto* problem = std::get_if<std::string>(&read))
     return add_file_problem(file, *problem);
   const std::string& doubt = std::get<mirror::s3::ExpiringCredentials>(read).doubt;

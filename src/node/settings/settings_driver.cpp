@@ -2,22 +2,24 @@
 #include "node/settings/settings_driver.hpp"
 
 #include "base/user_text.hpp"
+#include "http/field_names.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
 #include "http/url.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/settings/credential_providers_driver.hpp"
 #include "node/settings/user_file_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
+#include <unistd.h>
+
 #include <array>
 #include <string_view>
 #include <thread>
 #include <utility>
-
-#include <unistd.h>
 
 namespace waggle::node {
 namespace {
@@ -145,6 +147,7 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
   upstream.other_endpoints = {config.huggingface.endpoint};
   for (const mirror::s3::StoreConfig& store : store_settings(config)) add_store(upstream, store);
   upstream.docker_config = config.upstream.docker_config;
+  upstream.credential_providers = load_credential_providers(config.upstream).providers;
   upstream.certs_dirs = config.upstream.certs_dirs;
   upstream.connect_timeout = config.upstream.connect_timeout;
   upstream.idle_timeout = config.upstream.idle_timeout;
@@ -163,17 +166,18 @@ std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
     stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
                       bucket.region, bucket.credentials_file, bucket.instance_role,
                       bucket.revalidate, bucket.read_only, addressing, bucket.stale_if_error,
-                      bucket.keep_uploads});
+                      bucket.keep_uploads, mirror::s3::provider_named(bucket.provider)});
   }
   return stores;
 }
 
-std::map<std::string, std::string> aws_environment() {
+std::map<std::string, std::string> cloud_environment() {
   std::map<std::string, std::string> variables;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     const auto equals = text.find('=');
-    if (text.starts_with("AWS_") && equals != std::string_view::npos)
+    if (mirror::matches_field(text, {"AWS_*", "AZURE_*", "GCE_*", "GOOGLE_*", "IDENTITY_*"}) &&
+        equals != std::string_view::npos)
       variables.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
   return variables;

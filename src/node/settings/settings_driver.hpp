@@ -65,7 +65,7 @@ void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers)
 
 /// The entries of objects.buckets.
 [[nodiscard]] std::vector<mirror::s3::StoreConfig> store_settings(const Config& config);
-/// The process's variables whose names begin with AWS_.
-[[nodiscard]] std::map<std::string, std::string> aws_environment();
+/// The process's variables that the SDKs of AWS, Google Cloud and Azure read.
+[[nodiscard]] std::map<std::string, std::string> cloud_environment();
 
 }  // namespace waggle::node

@@ -230,9 +230,16 @@ struct Handler::Parts {
 
   /// The method decides, so that no operation can be overlooked.
   [[nodiscard]] std::optional<Error> check_read_only(const Call& call,
-                                                     const StoreConfig& target) const {
+                                                     BackingStore& backing) const {
     const HttpRequest& http = call.exchange->request();
     if (http.method == "GET" || http.is_head()) return std::nullopt;
+    const StoreConfig& target = backing.config();
+    if (!backing.takes_writes())
+      return Error{403, "AccessDenied",
+                   target.provider == Provider::gcs
+                       ? "The bucket is read-only: waggle writes to GCS only with an HMAC key."
+                       : "The bucket is read-only: waggle does not write to Azure. Upload to the "
+                         "container directly."};
     // A store that resolves ".." in a key would write to another of its buckets.
     const bool may_leave = ("/" + call.request.name.key + "/").find("/../") != std::string::npos;
     for (const auto& [name, store] : deps.stores) {
@@ -253,7 +260,7 @@ struct Handler::Parts {
   asio::awaitable<std::optional<Error>> answer_backed(Call* call, BackingStore* store,
                                                       const Grant* grant) {
     if (auto error = check_grant(*call, grant, BucketKind::backed)) co_return error;
-    if (auto error = check_read_only(*call, store->config())) co_return error;
+    if (auto error = check_read_only(*call, *store)) co_return error;
     const Operation operation = call->request.operation;
     if (operation == Operation::create_bucket)
       co_return Error{409, "BucketAlreadyOwnedByYou", "The bucket is listed in objects.buckets."};

@@ -14,7 +14,9 @@ inline constexpr std::string_view unsigned_payload = "UNSIGNED-PAYLOAD";
 struct Credentials {
   std::string access_key;
   std::string secret_key;
-  std::string session_token;  ///< may be empty
+  std::string session_token;   ///< may be empty
+  std::string bearer_token{};  ///< for GCS and Azure, in place of a key
+  std::string sas{};           ///< for Azure, likewise: the query of a shared access signature
   bool operator==(const Credentials&) const = default;
 };
 

@@ -287,6 +287,7 @@ class SigningStore final : public BackingStore {
   ~SigningStore() override { client_->stop(); }
 
   [[nodiscard]] const StoreConfig& config() const override { return client_->config(); }
+  [[nodiscard]] bool takes_writes() override { return client_->takes_writes(); }
   void reread_credentials() override { client_->reread_credentials(); }
 
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,

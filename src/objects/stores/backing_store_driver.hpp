@@ -1,4 +1,5 @@
-// The S3 server behind one backed bucket: signed requests to it, and requests that are passed on.
+// The server behind one backed bucket, in the terms of S3: signed requests to it, and requests that
+// are passed on.
 #pragma once
 
 #include "base/time.hpp"
@@ -6,6 +7,7 @@
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/s3/listing.hpp"
 #include "objects/s3/signer.hpp"
+#include "objects/stores/provider.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -35,6 +37,7 @@ struct StoreConfig {
   /// How long after `revalidate` cached objects are served while the store fails.
   Duration stale_if_error{};
   bool keeps_uploads = true;  ///< what clients upload is also cached
+  Provider provider = Provider::s3;
 };
 
 /// All calls on the node's thread. Requests may outlive the call that made them, not the store.
@@ -43,6 +46,8 @@ class BackingStore {
   virtual ~BackingStore() = default;
 
   [[nodiscard]] virtual const StoreConfig& config() const = 0;
+  /// False for Azure, and for GCS without an HMAC key.
+  [[nodiscard]] virtual bool takes_writes() { return true; }
   /// The next request reads the credentials file again.
   virtual void reread_credentials() = 0;
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first
@@ -67,7 +72,7 @@ class BackingStore {
 struct StoreServices {
   boost::asio::any_io_executor executor;
   UpstreamDriver* upstream = nullptr;                            ///< outlives the stores
-  std::map<std::string, std::string> environment;                ///< the AWS_* variables
+  std::map<std::string, std::string> environment;                ///< the cloud SDKs' variables
   std::function<void(const Result<UpstreamHead>&)> on_response;  ///< for metrics
   std::function<void(const std::string&)> warn;                  ///< writes a log line
 };

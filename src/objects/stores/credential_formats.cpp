@@ -11,6 +11,7 @@
 #include <pugixml.hpp>
 
 #include <algorithm>
+#include <array>
 #include <ctime>
 #include <initializer_list>
 #include <utility>
@@ -113,16 +114,31 @@ CredentialsOrProblem read_key_pair(const std::vector<SecretLine>& lines) {
   return read;
 }
 
+/// @source botocore, partitions.json and the endpoint rules of STS
+std::string sts_host(const std::string& region, bool wants_fips) {
+  constexpr std::array<std::pair<const char*, const char*>, 7> domains = {
+      {{"cn-", "amazonaws.com.cn"},
+       {"eusc-", "amazonaws.eu"},
+       {"us-iso-", "c2s.ic.gov"},
+       {"us-isob-", "sc2s.sgov.gov"},
+       {"eu-isoe-", "cloud.adc-e.uk"},
+       {"us-isof-", "csp.hci.ic.gov"},
+       {"", "amazonaws.com"}}};
+  const auto* const domain = std::ranges::find_if(
+      domains, [&](const auto& entry) { return region.starts_with(entry.first); });
+  // GovCloud's only endpoint is a FIPS endpoint.
+  return (wants_fips && !region.starts_with("us-gov-") ? "sts-fips." : "sts.") + region + "." +
+         domain->second;
+}
+
 RoleSettings role_settings(const NamedValues& environment, const std::string& bucket_region) {
   RoleSettings roles;
   roles.environment = environment;
   roles.region = first_value(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
   if (roles.region.empty()) roles.region = bucket_region;
   roles.sts_url = first_value(environment, {"AWS_ENDPOINT_URL_STS"});
-  if (roles.sts_url.empty()) {
-    roles.sts_url = "https://sts." + roles.region + ".amazonaws.com" +
-                    (roles.region.starts_with("cn-") ? ".cn" : "");
-  }
+  const bool wants_fips = iequals(first_value(environment, {"AWS_USE_FIPS_ENDPOINT"}), "true");
+  if (roles.sts_url.empty()) roles.sts_url = "https://" + sts_host(roles.region, wants_fips);
   return roles;
 }
 
@@ -163,7 +179,7 @@ void plan_environment_keys(CredentialPlan& plan, const NamedValues& environment)
 void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
   const std::string relative = first_value(environment, {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"});
   plan.url = first_value(environment, {"AWS_CONTAINER_CREDENTIALS_FULL_URI"});
-  if (plan.url.empty() && relative.starts_with('/')) plan.url = "http://169.254.170.2" + relative;
+  if (relative.starts_with('/')) plan.url = "http://169.254.170.2" + relative;
   if (!plan.url.empty()) {
     plan.kind = CredentialPlan::Kind::container;
     plan.description = "the container's role";
@@ -178,7 +194,9 @@ void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
   }
   plan.kind = CredentialPlan::Kind::instance;
   plan.url = without_final_slashes(first_value(environment, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"}));
-  if (plan.url.empty()) plan.url = "http://169.254.169.254";
+  const bool is_ipv6 =
+      iequals(first_value(environment, {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"}), "IPv6");
+  if (plan.url.empty()) plan.url = is_ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
 }
 
 /// Beside keys, a role without a source is a leftover, as in a saved environment.
@@ -322,6 +340,13 @@ CredentialPlan plan_credentials(const std::string& credentials_file, bool uses_i
     plan_web_identity(plan, plan.roles, fields);
   } else if (uses_instance_role) {
     plan_instance_role(plan, variables);
+  } else if (plan.roles.config_file.empty() &&
+             !first_value(variables, {"AWS_CONTAINER_CREDENTIALS_FULL_URI",
+                                      "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"})
+                  .empty()) {
+    plan.warning =
+        "requests are not signed; to use EKS Pod Identity or the container's role, set "
+        "instance_role: true";
   }
   return plan;
 }

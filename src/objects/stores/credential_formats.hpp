@@ -3,6 +3,7 @@
 #pragma once
 
 #include "objects/s3/signer.hpp"
+#include "objects/stores/provider.hpp"
 
 #include <cstdint>
 #include <map>
@@ -43,9 +44,20 @@ struct RoleSettings {
   std::map<std::string, std::string> environment;
 };
 
+/// A request for an OAuth 2.0 access token, beside CredentialPlan::url and form. Without a form it
+/// is a GET.
+struct TokenPlan {
+  Fields headers;
+  std::string file_member;  ///< set: CredentialPlan::file is JSON, and this member has the token
+  std::string private_key;  ///< set: a JWT that is signed with it ends the form
+  std::string key_id;
+  std::string issuer;
+  std::string impersonation_url;  ///< set: the token only serves to get another one there
+};
+
 /// Where a store's credentials come from.
 struct CredentialPlan {
-  enum class Kind : std::uint8_t { fixed, file, web_identity, container, instance };
+  enum class Kind : std::uint8_t { fixed, file, web_identity, container, instance, oauth };
   Kind kind = Kind::fixed;
   std::string description;  ///< for messages
   /// Of `fixed`. An empty access key stands for unsigned requests.
@@ -53,9 +65,13 @@ struct CredentialPlan {
   std::string file;  ///< the credentials, the web identity token, or the container's token
   std::string profile;
   std::string url;
-  std::string form;           ///< the STS request without its token
+  std::string form;           ///< the request without its token
   std::string authorization;  ///< for the container endpoint
   RoleSettings roles;
+  Provider provider = Provider::s3;
+  std::string account;  ///< of Azure Storage
+  TokenPlan token;
+  std::string warning;  ///< about a variable that has no effect
 };
 
 /// The first source that is set; docs/reference/configuration.md has the order.

@@ -2,6 +2,7 @@
 #include "objects/stores/credential_source_driver.hpp"
 
 #include "base/digest.hpp"
+#include "base/files/json_text.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
@@ -10,6 +11,8 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "http/url.hpp"
 #include "objects/stores/store_messages.hpp"
+
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -56,8 +59,8 @@ CredentialsOrProblem with_subject(const std::string& subject, CredentialsOrProbl
 CredentialsOrProblem inspect_credentials_file(const CredentialPlan& plan) {
   const TextFile file = read_secret_file(plan.file);
   if (!file.problem.empty()) return file.problem;
-  const auto role = plan_role(plan, file.bytes, {});
-  if (!role) return with_subject(plan.file, parse_credentials_file(file.bytes, plan.profile));
+  const auto role = plan_exchange(plan, file.bytes, {});
+  if (!role) return with_subject(plan.file, parse_store_credentials(plan, file.bytes));
   if (!role->problem.empty()) return plan.file + ": " + role->problem;
   return ExpiringCredentials{};
 }
@@ -70,6 +73,7 @@ CredentialSource::CredentialSource(asio::any_io_executor executor, CredentialPla
       warn_(std::move(warn)),
       authorities_(std::move(authorities)) {
   if (plan_.kind == CredentialKind::fixed && plan_.roles.config_file.empty()) accept(plan_.fixed);
+  if (!plan_.warning.empty()) warn_(plan_.warning);
 }
 
 void CredentialSource::read_files() {
@@ -81,7 +85,7 @@ void CredentialSource::read_files() {
       plan_.roles.config_file.empty() ? TextFile{} : read_secret_file(plan_.roles.config_file);
   std::string text = file.bytes + config.bytes;
   if (role_ && text == role_text_) return;
-  auto role = plan_role(plan_, file.bytes, config.bytes);
+  auto role = plan_exchange(plan_, file.bytes, config.bytes);
   if (role && !role->problem.empty()) return note_problem(std::move(role->problem));
   // A file that is gone for a moment must not turn the role off.
   if (!role && role_ && !config.problem.empty()) return note_problem(config.problem);
@@ -94,7 +98,7 @@ void CredentialSource::read_files() {
   role_ = std::move(role);
   role_text_ = role_ ? std::move(text) : "";
   if (is_fetched()) return;
-  accept(has_file ? with_subject(plan_.file, parse_credentials_file(file.bytes, plan_.profile))
+  accept(has_file ? with_subject(plan_.file, parse_store_credentials(plan_, file.bytes))
                   : plan_.fixed);
 }
 
@@ -170,6 +174,8 @@ asio::awaitable<void> CredentialSource::refresh(std::shared_ptr<CredentialSource
     fetched = co_await self->ask_container_endpoint();
   } else if (source.kind == CredentialKind::instance) {
     fetched = co_await self->ask_metadata_service();
+  } else if (source.kind == CredentialKind::oauth) {
+    fetched = co_await self->fetch_access_token();
   }
   for (std::size_t step = 0; self->role_ && step < self->role_->forms.size(); ++step) {
     if (const auto* keys = std::get_if<ExpiringCredentials>(&fetched))
@@ -207,7 +213,8 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask_once(std::string 
   UpstreamConfig config;
   config.allow.clear();
   config.other_endpoints = {target.url};
-  if (target.url == plan_.roles.sts_url) read_proxy_environment(config);
+  // Metadata services, which no proxy can reach, take no POST.
+  if (method == "POST") read_proxy_environment(config);
   UpstreamDriver& upstream =
       upstreams_.try_emplace(url->origin.to_string(), executor_, std::move(config)).first->second;
   target.is_raw = target.ignores_pauses = true;
@@ -274,6 +281,40 @@ asio::awaitable<CredentialsOrProblem> CredentialSource::ask_container_endpoint()
   if (!reply.problem.empty()) co_return reply.problem;
   if (reply.status != 200) co_return "the endpoint answers " + std::to_string(reply.status);
   co_return with_subject("the response", parse_credentials_json(reply.body));
+}
+
+asio::awaitable<CredentialsOrProblem> CredentialSource::fetch_access_token() {
+  const CredentialPlan& plan = active();
+  UpstreamTarget target;
+  target.url = plan.url;
+  target.headers = plan.token.headers;
+  target.body = plan.form;
+  if (!plan.form.empty())
+    target.headers.emplace_back("Content-Type", "application/x-www-form-urlencoded");
+  if (!plan.token.private_key.empty()) target.body += signed_assertion(plan, std::time(nullptr));
+  if (!plan.file.empty()) {
+    const TextFile token = read_token_file(plan.file);
+    if (!token.problem.empty()) co_return token.problem;
+    const std::string& member = plan.token.file_member;
+    target.body += encode_component(
+        member.empty() ? token.bytes : text_in(parse_json(token.bytes), member.c_str()));
+  }
+  const auto fetched = co_await ask_token_server(target);
+  const auto* first = std::get_if<ExpiringCredentials>(&fetched);
+  if (first == nullptr || plan.token.impersonation_url.empty()) co_return fetched;
+  target.url = plan.token.impersonation_url;
+  target.headers = {{"Content-Type", "application/json"}};
+  target.authorization = "Bearer " + first->credentials.bearer_token;
+  target.body = std::string(R"({"scope":[")") + gcs_read_scope + R"("]})";
+  co_return co_await ask_token_server(target);
+}
+
+asio::awaitable<CredentialsOrProblem> CredentialSource::ask_token_server(UpstreamTarget target) {
+  const std::string method = target.body.empty() ? "GET" : "POST";
+  const Reply reply = co_await ask(method, std::move(target));
+  if (!reply.problem.empty()) co_return reply.problem;
+  co_return with_subject("the response (status " + std::to_string(reply.status) + ")",
+                         parse_token_response(reply.body, std::time(nullptr)));
 }
 
 /// IMDSv2: a session token, then the role's name, then its credentials.

@@ -4,7 +4,7 @@
 #include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "http/client/upstream_driver.hpp"
-#include "objects/stores/credential_formats.hpp"
+#include "objects/stores/cloud_credentials.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -37,7 +37,7 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   CredentialSource(boost::asio::any_io_executor executor, CredentialPlan plan,
                    std::function<void(const std::string&)> warn, Authorities authorities);
 
-  /// The credentials if nothing has to be waited for. An empty access key: do not sign.
+  /// The credentials if nothing has to be waited for. Empty ones: do not sign.
   [[nodiscard]] std::optional<Result<Credentials>> current();
   /// Calls `waiter` when the running refresh ends. @pre current() has just returned nullopt
   void await_refresh(Waiter waiter) { waiters_.push_back(std::move(waiter)); }
@@ -75,6 +75,8 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   boost::asio::awaitable<CredentialsOrProblem> assume_web_identity();
   boost::asio::awaitable<CredentialsOrProblem> ask_container_endpoint();
   boost::asio::awaitable<CredentialsOrProblem> ask_metadata_service();
+  boost::asio::awaitable<CredentialsOrProblem> fetch_access_token();
+  boost::asio::awaitable<CredentialsOrProblem> ask_token_server(UpstreamTarget target);
   void accept(CredentialsOrProblem fetched);
   void note_problem(std::string problem);
   [[nodiscard]] Result<Credentials> held() const;

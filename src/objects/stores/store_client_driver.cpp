@@ -13,6 +13,8 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/s3/xml.hpp"
+#include "objects/stores/azure_messages.hpp"
+#include "objects/stores/azure_request_driver.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -133,7 +135,7 @@ class StoreClient::Attempts {
           co_return MirrorError::unavailable;
       }
       if (is_cured && self->may_repeat(attempt)) continue;
-      client.warn_refused(self->request_, refusal, !signing.credentials.access_key.empty());
+      client.warn_refused(self->request_, refusal, signing.credentials != Credentials());
       self->substitute(*head, refusal.error);
       co_return head;
     }
@@ -183,6 +185,8 @@ class StoreClient::Attempts {
     *sent = services.upstream->request(request->method, client_->signed_target(*request, signing));
     auto head = co_await (*sent)->start();
     if (services.on_response) services.on_response(head);
+    if (head && client_->config_.provider == Provider::gcs)
+      rename_metadata(head->headers, "x-goog-meta-");
     co_return head;
   }
 
@@ -281,10 +285,12 @@ StoreClient::StoreClient(StoreConfig config, StoreServices services)
       is_virtual_(config_.addressing == Addressing::virtual_hosted) {
   if (auto url = Url::parse(config_.endpoint)) endpoint_ = *std::move(url);
   while (endpoint_.target.ends_with('/')) endpoint_.target.pop_back();
+  if (config_.provider != Provider::s3) path_style_ = PathStyle::accepted;
   credentials_ = std::make_shared<CredentialSource>(
       services_.executor,
-      plan_credentials(config_.credentials_file, config_.uses_instance_role, config_.region,
-                       services_.environment),
+      plan_store_credentials({config_.provider, config_.endpoint, config_.credentials_file,
+                              config_.uses_instance_role, config_.region},
+                             services_.environment),
       [this](const std::string& message) { warn(message, message); },
       [this](const std::string& url) { return credential_authorities(url); });
   const auto bundle = services_.environment.find("AWS_CA_BUNDLE");
@@ -302,6 +308,12 @@ std::vector<std::string> StoreClient::credential_authorities(const std::string& 
   return files;
 }
 
+bool StoreClient::takes_writes() {
+  if (config_.provider != Provider::gcs) return config_.provider == Provider::s3;
+  const auto held = credentials_->current();
+  return held && *held && !(*held)->access_key.empty();
+}
+
 void StoreClient::reread_credentials() { credentials_->reread_file(); }
 
 void StoreClient::stop() {
@@ -312,8 +324,12 @@ void StoreClient::stop() {
 }
 
 std::unique_ptr<UpstreamRequest> StoreClient::request(StoreRequest request) {
-  return std::make_unique<Handle>(
-      std::make_shared<Attempts>(shared_from_this(), std::move(request)));
+  const auto send = [self = shared_from_this()](StoreRequest sent) {
+    return std::make_unique<Handle>(std::make_shared<Attempts>(self, std::move(sent)));
+  };
+  if (config_.provider == Provider::azure)
+    return make_azure_request(send, config_.bucket, std::move(request));
+  return send(std::move(request));
 }
 
 Origin StoreClient::origin_for(bool is_virtual) const {
@@ -343,15 +359,18 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
                                           const Signing& signing) const {
   static const std::string empty_hash = sha256_of({}).hex();
   const Origin origin = origin_for(signing.is_virtual);
-  std::string path =
-      encode_target({signing.is_virtual ? "" : config_.bucket, request.key}, request.query);
+  const Credentials& credentials = signing.credentials;
+  UpstreamTarget target;
+  target.headers = request.headers;
+  Fields query = request.query;
+  if (config_.provider == Provider::gcs && credentials.access_key.empty())
+    use_google_names(target.headers, query);
+  std::string path = encode_target({signing.is_virtual ? "" : config_.bucket, request.key}, query);
   if (signing.is_virtual && !request.key.empty()) path.erase(0, 1);
   path.insert(0, endpoint_.target);
-  UpstreamTarget target;
   target.url = origin.to_string() + path;
   target.is_raw = target.ignores_pauses = true;
   target.silence_max = request.silence_max;
-  target.headers = request.headers;
   target.body = request.body;
   if (UploadSource* const source = request.source) {
     target.body_size = source->size();
@@ -360,10 +379,16 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
   std::string_view hash = request.payload_hash;
   if (hash.empty())
     hash = request.body.empty() && request.source == nullptr ? empty_hash : unsigned_payload;
-  if (!signing.credentials.access_key.empty()) {
-    const std::string host = origin.host_header();
-    sign_request({request.method, host, path, hash, signing.region, signing.unix_seconds},
-                 signing.credentials, target.headers);
+  const std::string host = origin.host_header();
+  const RequestToSign to_sign{request.method, host,           path,
+                              hash,           signing.region, signing.unix_seconds};
+  if (!credentials.sas.empty()) target.url += (query.empty() ? "?" : "&") + credentials.sas;
+  if (!credentials.bearer_token.empty())
+    target.authorization = "Bearer " + credentials.bearer_token;
+  if (config_.provider == Provider::azure) {
+    sign_azure_request(to_sign, credentials, target.headers);
+  } else if (!credentials.access_key.empty()) {
+    sign_request(to_sign, credentials, target.headers);
   } else if (!request.payload_hash.empty()) {
     target.headers.emplace_back("x-amz-content-sha256", request.payload_hash);
   }
@@ -417,7 +442,7 @@ void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& 
   if (!is_signed) {
     return warn("unsigned", what +
                                 ", and this node has no credentials for it; set objects.buckets." +
-                                config_.name + ".credentials_file");
+                                config_.name + ".credentials_file or instance_role");
   }
   warn(code, what + " with the credentials from " + credentials_->description() +
                  "; check that they are valid and have access to bucket " + config_.bucket);

@@ -64,6 +64,7 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(StoreRequest request);
   /// What a client is told about a request that got no complete response.
   [[nodiscard]] Error failure(boost::system::error_code error) const;
+  [[nodiscard]] bool takes_writes();
   void reread_credentials();
   /// Later requests fail, and the services are not used again.
   void stop();

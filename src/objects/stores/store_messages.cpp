@@ -236,6 +236,20 @@ Fields headers_for_client(const Fields& store_headers) {
   return passed;
 }
 
+void rename_metadata(Fields& store_headers, std::string_view prefix) {
+  for (auto& [name, value] : store_headers) {
+    if (to_lower(name).starts_with(prefix)) name.replace(0, prefix.size(), "x-amz-meta-");
+  }
+}
+
+void use_google_names(Fields& headers, Fields& query) {
+  std::erase_if(headers,
+                [](const auto& field) { return to_lower(field.first).starts_with("x-amz-"); });
+  for (auto& [name, value] : query) {
+    if (name == "versionId") name = "generation";
+  }
+}
+
 bool accepts_gzip(const Fields& client_headers) {
   for (std::string_view item : split_list(header_of(client_headers, "accept-encoding"), ',')) {
     if (iequals(trim(take_until(item, ';')), "gzip"))

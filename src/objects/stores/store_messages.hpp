@@ -32,6 +32,11 @@ void replace_body_digests(Fields& headers, Fields& query, std::string_view body)
 /// All but the headers about the connection and the store as a server; never Content-Length.
 [[nodiscard]] Fields headers_for_client(const Fields& store_headers);
 
+/// Gives another vendor's user metadata the names of S3. @param prefix  in lower case
+void rename_metadata(Fields& store_headers, std::string_view prefix);
+/// GCS knows the names of S3 only in a request that is signed with an HMAC key.
+void use_google_names(Fields& headers, Fields& query);
+
 /// @source RFC 9110 section 12.5.3
 [[nodiscard]] bool accepts_gzip(const Fields& client_headers);
 /// True if the store says that it decompresses this object for clients that do not accept gzip.

@@ -113,7 +113,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         request.status = response.status
         self._send(request, response)
 
-    do_HEAD = do_POST = do_GET
+    do_HEAD = do_PATCH = do_POST = do_GET
 
     def _send(self, request, response):
         self.send_response(response.status)

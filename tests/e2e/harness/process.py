@@ -55,8 +55,9 @@ def private_net():
 
 
 def clean_environment():
-    """Without WAGGLE_* variables: waggled takes each of them for a configuration key. Without AWS_*: real credentials."""
-    return {name: value for name, value in os.environ.items() if not name.startswith(("WAGGLE_", "AWS_"))}
+    """Without WAGGLE_* variables: waggled takes each of them for a configuration key. Without the clouds': real credentials."""
+    unwanted = ("WAGGLE_", "AWS_", "AZURE_", "GCE_", "GOOGLE_", "IDENTITY_")
+    return {name: value for name, value in os.environ.items() if not name.startswith(unwanted)}
 
 
 def poison_freed_memory():

@@ -199,3 +199,11 @@ groups:
           description: >-
             Do not delete them: their good chunks may be the last ones. Bring back any node that is down, and look for disk errors in
             this node's kernel log. If the disk is failing, drain the node.
+
+      - alert: WaggleBypassed
+        expr: waggle_runtime_bypassed == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Image pulls on {{ $labels.instance }} bypass waggle."
+          description: The pod's event P2PBypassed and its log say what to change in containerd's configuration.

@@ -5,7 +5,9 @@ buckets stays whole, unless cleanUpObjects is set. */}}
 {{- $v := .root.Values -}}
 {{- $image := include "waggle.image" .root | quote -}}
 {{- $onNode := eq .cache.type "hostPath" -}}
+{{- if or $onNode $v.containerd.configure -}}
 initContainers:
+{{- end }}
   {{- if $onNode }}
   - name: cache
     image: {{ $image }}
@@ -50,6 +52,7 @@ initContainers:
     volumeMounts:
       - { name: parent, mountPath: /parent }
   {{- end }}
+  {{- if $v.containerd.configure }}
   - name: containerd
     image: {{ $image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
@@ -58,6 +61,7 @@ initContainers:
       {{- include "waggle.nodeFiles" .root | nindent 6 }}
     volumeMounts:
       - { name: containerd-hosts, mountPath: {{ $v.containerd.hostsDir }} }
+  {{- end }}
 containers:
   - name: waggled
     image: {{ $image }}
@@ -70,8 +74,10 @@ containers:
 volumes:
   - name: report
     emptyDir: { medium: Memory, sizeLimit: 1Mi }
+  {{- if $v.containerd.configure }}
   - name: containerd-hosts
     hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }
+  {{- end }}
   {{- if $onNode }}
   - name: cache
     hostPath: { path: {{ .cache.hostPath }}, type: DirectoryOrCreate }

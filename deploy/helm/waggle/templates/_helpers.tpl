@@ -60,7 +60,7 @@ runAsNonRoot: false
 {{- end -}}
 
 {{/* The node's directories that are mounted read-only beside hostsDir, as JSON: {"config": DIR or "", "certs": [DIR]}.
-config.toml lies beside certs.d in containerd's own layout and in that of k3s and RKE2. */}}
+config.toml lies beside certs.d in containerd's own layout and in that of k3s and RKE2. Others set configFile. */}}
 {{- define "waggle.containerdDirs" -}}
 {{- $c := .Values.containerd -}}
 {{- $parent := dir (clean $c.hostsDir) -}}
@@ -69,15 +69,17 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $certs = ternary (list "/etc/docker/certs.d") list (and $c.configure (eq $parent "/etc/containerd")) -}}
 {{- end -}}
 {{- $config := ternary $parent "" (and $c.configure (eq (base $parent) "containerd")) -}}
+{{- if and $c.configure $c.configFile }}{{ $config = dir $c.configFile }}{{ end -}}
 {{- dict "config" $config "certs" (ternary (without $certs $c.hostsDir) $certs $c.configure | uniq) | toJson -}}
 {{- end -}}
 
-{{/* Their mounts and that of hostsDir: (dict "root" $ "writable" BOOL) */}}
+{{/* Their mounts, that of hostsDir and that of the bypass file: (dict "root" $ "writable" BOOL) */}}
 {{- define "waggle.containerdMounts" -}}
 {{- $c := .root.Values.containerd -}}
 {{- $dirs := include "waggle.containerdDirs" .root | fromJson -}}
 {{- with $dirs.config }}
 - { name: containerd-config, mountPath: {{ . }}, readOnly: true }
+- { name: bypass, mountPath: /run/waggle-bypass{{ if not $.writable }}, readOnly: true{{ end }} }
 {{- end }}
 {{- if $c.configure }}
 - { name: containerd-hosts, mountPath: {{ $c.hostsDir }}{{ if not .writable }}, readOnly: true{{ end }} }
@@ -87,21 +89,28 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- end }}
 {{- end -}}
 
+{{/* Where `apply` tells waggled why containerd would not use it. Empty if containerd's configuration is not mounted. */}}
+{{- define "waggle.bypassFile" -}}
+{{- if (include "waggle.containerdDirs" . | fromJson).config }}/run/waggle-bypass/causes{{ end -}}
+{{- end -}}
+
 {{/* The words of `waggle containerd apply`, as a JSON list. */}}
 {{- define "waggle.containerdApply" -}}
 {{- $c := .Values.containerd -}}
 {{- $words := list "waggle" "containerd" (printf "--hosts-dir=%s" $c.hostsDir) (printf "--mirror=http://127.0.0.1:%v" .Values.ports.mirror) -}}
-{{- with (include "waggle.containerdDirs" . | fromJson).config }}{{ $words = append $words (printf "--config=%s/config.toml" .) }}{{ end -}}
+{{- with (include "waggle.containerdDirs" . | fromJson).config }}{{ $words = append $words (printf "--config=%s/%s" . (base ($c.configFile | default "config.toml"))) }}{{ end -}}
 {{- with $c.version }}{{ $words = append $words (printf "--containerd-version=%s" .) }}{{ end -}}
 {{- $words = concat $words (list "apply" "--in-container") -}}
 {{- if $c.pullOnly }}{{ $words = append $words "--pull-only" }}{{ else if $c.resolveTags }}{{ $words = append $words "--resolve-tags" }}{{ end -}}
 {{- concat $words .Values.registries | toJson -}}
 {{- end -}}
 
-{{/* What a role may change, its values laid over the chart's: (dict "root" $ "role" NAME), "" for all other nodes. */}}
+{{/* The chart's values with a role's laid over them: (dict "root" $ "role" NAME), "" for all other nodes. */}}
 {{- define "waggle.roleValues" -}}
-{{- $common := pick .root.Values "cache" "config" "resources" "nodeSelector" "preload" | deepCopy -}}
-{{- mustMergeOverwrite $common (get .root.Values.roles .role | default dict | deepCopy) | toYaml -}}
+{{- $common := omit .root.Values "roles" | deepCopy -}}
+{{- $own := get .root.Values.roles .role | default dict | deepCopy -}}
+{{- if ($own.image).tag }}{{ $_ := unset $common.image "digest" }}{{ end -}}
+{{- mustMergeOverwrite $common $own | toYaml -}}
 {{- end -}}
 
 {{- define "waggle.roleName" -}}
@@ -110,7 +119,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 
 {{/* waggled's configuration: (dict "root" $ "values" VALUES-OF-THE-ROLE) */}}
 {{- define "waggle.config" -}}
-{{- $v := .root.Values -}}
+{{- $v := .values -}}
 {{- $name := include "waggle.fullname" .root -}}
 {{- $mirror := printf "127.0.0.1:%v" $v.ports.mirror -}}
 {{- $config := dict
@@ -132,7 +141,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- if $v.registryCredentials.existingSecret -}}
 {{- $_ := set $config "upstream" (dict "docker_config" "/etc/waggle/registry/.dockerconfigjson") -}}
 {{- end -}}
-{{- $certs := (include "waggle.containerdDirs" .root | fromJson).certs -}}
+{{- $certs := (include "waggle.containerdDirs" (dict "Values" $v) | fromJson).certs -}}
 {{- with ternary (prepend $certs $v.containerd.hostsDir) $certs $v.containerd.configure -}}
 {{- $_ := set $config "upstream" (set (get $config "upstream" | default dict) "certs_dirs" .) -}}
 {{- end -}}
@@ -167,4 +176,27 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- end -}}
 {{- end -}}
 {{- toYaml $config -}}
+{{- end -}}
+
+{{/* Keys that are set by variables, because an older image refuses an unknown key in its file. `config` and `extraEnv` win. */}}
+{{- define "waggle.configEnv" -}}
+{{- $v := .Values -}}
+{{- $hasProviders := not (empty ($v.credentialProviders).config) -}}
+{{- range $key, $value := dict
+  "huggingface.xet_hosts" (include "waggle.xetHosts" .)
+  "kubernetes.bypass_file" (include "waggle.bypassFile" .)
+  "kubernetes.startup_taint" $v.startupTaint
+  "kubernetes.zone_label" (include "waggle.zoneLabel" .)
+  "node.stop_timeout" (printf "%ds" ($v.terminationGracePeriodSeconds | default 30 | int))
+  "upstream.credential_provider_config" (ternary "/etc/waggle/providers/config" "" $hasProviders)
+  "upstream.credential_provider_dir" (ternary "/etc/waggle/providers/bin" "" $hasProviders) }}
+{{- $name := print "WAGGLE_" (replace "." "_" $key | upper) }}
+{{- $section := get ($v.config | default dict) (splitList "." $key | first) | default dict }}
+{{- if and $value (not (hasKey $section (splitList "." $key | last))) (not (contains $name (toJson $v.extraEnv))) }}
+{{- if eq $key "node.stop_timeout" }}
+# Keep this equal to terminationGracePeriodSeconds.
+{{- end }}
+- { name: {{ $name }}, value: {{ quote $value }} }
+{{- end }}
+{{- end }}
 {{- end -}}

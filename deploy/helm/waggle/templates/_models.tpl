@@ -15,14 +15,6 @@
 {{- end }}
 bind: ["0.0.0.0:{{ $hub.port }}"]
 allow: {{ $hub.service.allow | default (list "0.0.0.0/0" "::/0") | toJson }}
-{{- if not $hub.tls.existingSecret }}
-{{- $service := print (include "waggle.fullname" .) "-huggingface" }}
-{{- $hosts := list }}
-{{- range list $service (print $service "." .Release.Namespace) (print $service "." .Release.Namespace ".svc*") }}
-{{- $hosts = concat $hosts (list . (print . ":" $hub.service.port)) }}
-{{- end }}
-xet_hosts: {{ toJson $hosts }}
-{{- end }}
 {{- else if ne (int $hub.port) 30002 }}
 bind: ["127.0.0.1:{{ $hub.port }}"]
 {{- end }}
@@ -33,6 +25,19 @@ token_file: /etc/waggle/huggingface/token
 tls_cert: /etc/waggle/huggingface-tls/tls.crt
 tls_key: /etc/waggle/huggingface-tls/tls.key
 {{- end }}
+{{- end -}}
+
+{{/* The names of the Service, which always lead a pod to the same node. */}}
+{{- define "waggle.xetHosts" -}}
+{{- $hub := include "waggle.huggingface" . | fromYaml -}}
+{{- if and $hub.service.enabled (not $hub.tls.existingSecret) -}}
+{{- $service := print (include "waggle.fullname" .) "-huggingface" -}}
+{{- $hosts := list -}}
+{{- range list $service (print $service "." .Release.Namespace) (print $service "." .Release.Namespace ".svc*") -}}
+{{- $hosts = concat $hosts (list . (print . ":" $hub.service.port)) -}}
+{{- end -}}
+{{- join "," $hosts -}}
+{{- end -}}
 {{- end -}}
 
 {{/* The script of the preload container, for a list of names or of { name, include, exclude }. */}}

@@ -39,7 +39,7 @@ grants: {{ toJson . }}
 {{- with $objects.buckets }}
 buckets:
   {{- range $name, $bucket := . }}
-  {{- $config := pick $bucket "endpoint" "bucket" "region" "revalidate" "addressing" }}
+  {{- $config := pick $bucket "provider" "endpoint" "bucket" "region" "revalidate" "addressing" }}
   {{- with $bucket.staleIfError }}{{ $_ := set $config "stale_if_error" . }}{{ end }}
   {{- if hasKey $bucket "keepUploads" }}{{ $_ := set $config "keep_uploads" $bucket.keepUploads }}{{ end }}
   {{- if $bucket.readOnly }}{{ $_ := set $config "read_only" true }}{{ end }}

@@ -1,13 +1,14 @@
-{{- $v := .Values }}
 {{- $hub := include "waggle.huggingface" . | fromYaml }}
 {{- $objects := include "waggle.objects" . | fromYaml }}
 {{- $objectsSecrets := include "waggle.objectsSecrets" . | trim }}
 {{- $csi := include "waggle.csi" . | fromYaml }}
-{{- $roles := keys $v.roles | sortAlpha }}
+{{- $roles := keys .Values.roles | sortAlpha }}
 {{- range $role := prepend $roles "" }}
 {{- $at := dict "root" $ "role" $role }}
-{{- $values := include "waggle.roleValues" $at | fromYaml }}
-{{- $cache := $values.cache }}
+{{- $v := include "waggle.roleValues" $at | fromYaml }}
+{{- $root := dict "Values" $v "Chart" $.Chart "Release" $.Release }}
+{{- $cache := $v.cache }}
+{{- $providers := $v.credentialProviders | default dict }}
 {{- if and $csi.enabled (ne $cache.type "hostPath") }}
 {{- fail "csi.enabled needs cache.type hostPath: the files of running pods must outlast waggle's pod" }}
 {{- end }}
@@ -42,7 +43,7 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: waggled
         # Another configuration restarts the pods, a few at a time.
-        waggle/config: {{ include "waggle.config" (dict "root" $ "values" $values) | sha256sum | trunc 16 | quote }}
+        waggle/config: {{ include "waggle.config" (dict "root" $ "values" $v) | sha256sum | trunc 16 | quote }}
         {{- if $v.metrics.aksAutoDiscovery }}
         prometheus.io/scrape: "true"
         prometheus.io/path: /metrics
@@ -68,40 +69,29 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $v.tolerations }}
+      {{- $tolerations := $v.tolerations | default list }}
+      {{- with $v.startupTaint }}{{ $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}{{ end }}
+      {{- with $tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $values.nodeSelector }}
+      {{- with $v.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- /* Each node has one role: its label's, or none of them. */}}
-      {{- $affinity := deepCopy $v.affinity }}
-      {{- if $roles }}
       {{- $label := dict "key" $v.roleLabel "operator" (ternary "In" "NotIn" (ne $role "")) "values" (ternary (list $role) $roles (ne $role "")) }}
-      {{- $node := get $affinity "nodeAffinity" | default dict }}
-      {{- $required := get $node "requiredDuringSchedulingIgnoredDuringExecution" | default dict }}
-      {{- $terms := list }}
-      {{- range get $required "nodeSelectorTerms" | default (list dict) }}
-      {{- $terms = append $terms (set (deepCopy .) "matchExpressions" (append (get . "matchExpressions" | default list) $label)) }}
-      {{- end }}
-      {{- $_ := set $node "requiredDuringSchedulingIgnoredDuringExecution" (dict "nodeSelectorTerms" $terms) }}
-      {{- $_ := set $affinity "nodeAffinity" $node }}
-      {{- end }}
-      {{- with $affinity }}
       affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- include "waggle.affinity" (dict "affinity" $v.affinity "also" (and $roles (list $label))) | nindent 8 }}
       {{- if $v.cleanUp }}
-      {{- include "waggle.cleanUp" (dict "root" $ "cache" $cache) | nindent 6 }}
+      {{- include "waggle.cleanUp" (dict "root" $root "cache" $cache) | nindent 6 }}
       {{- else }}
       {{- if or $v.containerd.configure (eq $cache.type "hostPath") }}
       initContainers:
         {{- if eq $cache.type "hostPath" }}
         # The node's directory belongs to root; in there waggled gets one that its group may write.
         - name: data-dir
-          image: {{ include "waggle.image" $ | quote }}
+          image: {{ include "waggle.image" $root | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command: [mkdir, -p, -m, "2770", {{ include "waggle.dataDir" $ }}]
           securityContext:
@@ -112,20 +102,23 @@ spec:
         {{- end }}
         {{- if $v.containerd.configure }}
         - name: containerd
-          image: {{ include "waggle.image" $ | quote }}
+          image: {{ include "waggle.image" $root | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command:
-            {{- include "waggle.containerdApply" $ | fromJsonArray | toYaml | nindent 12 }}
+            {{- include "waggle.containerdApply" $root | fromJsonArray | toYaml | nindent 12 }}
+          {{- with include "waggle.bypassFile" $root }}
+          env: [{ name: WAGGLE_KUBERNETES_BYPASS_FILE, value: {{ . }} }]
+          {{- end }}
           securityContext:
             runAsGroup: 0
             {{- include "waggle.nodeFiles" $ | nindent 12 }}
           volumeMounts:
-            {{- include "waggle.containerdMounts" (dict "root" $ "writable" true) | trim | nindent 12 }}
+            {{- include "waggle.containerdMounts" (dict "root" $root "writable" true) | trim | nindent 12 }}
         {{- end }}
       {{- end }}
       containers:
         - name: waggled
-          image: {{ include "waggle.image" $ | quote }}
+          image: {{ include "waggle.image" $root | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           args: [--config, /etc/waggle/config/waggle.yaml]
           env:
@@ -133,16 +126,7 @@ spec:
             - { name: WAGGLE_KUBERNETES_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: WAGGLE_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: WAGGLE_KUBERNETES_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
-            {{- /* A variable, because an older image refuses an unknown key in its file. */}}
-            {{- if not (or (hasKey (($values.config).kubernetes | default dict) "zone_label") (contains "WAGGLE_KUBERNETES_ZONE_LABEL" (toJson $v.extraEnv))) }}
-            {{- with include "waggle.zoneLabel" $ }}
-            - { name: WAGGLE_KUBERNETES_ZONE_LABEL, value: {{ quote . }} }
-            {{- end }}
-            {{- end }}
-            {{- if not (or (hasKey (($values.config).node | default dict) "stop_timeout") (contains "WAGGLE_NODE_STOP_TIMEOUT" (toJson $v.extraEnv))) }}
-            # Keep this equal to terminationGracePeriodSeconds.
-            - { name: WAGGLE_NODE_STOP_TIMEOUT, value: {{ $v.terminationGracePeriodSeconds | default 30 | int }}s }
-            {{- end }}
+            {{- include "waggle.configEnv" $root | trim | nindent 12 }}
             {{- with $v.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -176,7 +160,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            {{- toYaml $values.resources | nindent 12 }}
+            {{- toYaml $v.resources | nindent 12 }}
           securityContext:
             {{- include "waggle.locked" $ | nindent 12 }}
           volumeMounts:
@@ -205,21 +189,31 @@ spec:
             {{- if $v.containerd.contentStore }}
             - { name: containerd-content, mountPath: {{ $v.containerd.contentStore }}, readOnly: true }
             {{- end }}
-            {{- with include "waggle.containerdMounts" (dict "root" $ "writable" false) | trim }}
+            {{- if $providers.config }}
+            - { name: providers-config, mountPath: /etc/waggle/providers/config, readOnly: true }
+            - { name: providers-bin, mountPath: /etc/waggle/providers/bin, readOnly: true }
+            {{- end }}
+            {{- with $v.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+            {{- with include "waggle.containerdMounts" (dict "root" $root "writable" false) | trim }}
             {{- . | nindent 12 }}
             {{- end }}
         {{- if $v.containerd.configure }}
         # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
         # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
         - name: containerd-revert
-          image: {{ include "waggle.image" $ | quote }}
+          image: {{ include "waggle.image" $root | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command:
             - sh
             - -c
             - trap 'exec waggle containerd --hosts-dir={{ $v.containerd.hostsDir }} revert' TERM; while sleep 30 & wait $!; do "$@" --refresh; done
             - sh
-            {{- include "waggle.containerdApply" $ | fromJsonArray | toYaml | nindent 12 }}
+            {{- include "waggle.containerdApply" $root | fromJsonArray | toYaml | nindent 12 }}
+          {{- with include "waggle.bypassFile" $root }}
+          env: [{ name: WAGGLE_KUBERNETES_BYPASS_FILE, value: {{ . }} }]
+          {{- end }}
           resources:
             requests: { cpu: 1m, memory: 4Mi }
             limits: { memory: 32Mi }
@@ -227,12 +221,12 @@ spec:
             runAsGroup: 0
             {{- include "waggle.nodeFiles" $ | nindent 12 }}
           volumeMounts:
-            {{- include "waggle.containerdMounts" (dict "root" $ "writable" true) | trim | nindent 12 }}
+            {{- include "waggle.containerdMounts" (dict "root" $root "writable" true) | trim | nindent 12 }}
         {{- end }}
-        {{- with $values.preload }}
+        {{- with $v.preload }}
         # Not an init container: it needs waggled, and image pulls must not wait for a model.
         - name: preload
-          image: {{ include "waggle.image" $ | quote }}
+          image: {{ include "waggle.image" $root | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command:
             - sh
@@ -248,7 +242,7 @@ spec:
             - { name: run, mountPath: /run/waggle }
         {{- end }}
         {{- if $csi.enabled }}
-        {{- include "waggle.csiContainer" $ | nindent 8 }}
+        {{- include "waggle.csiContainer" $root | nindent 8 }}
         {{- end }}
       volumes:
         {{- if $csi.enabled }}
@@ -279,8 +273,10 @@ spec:
         - name: containerd-hosts
           hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }
         {{- end }}
-        {{- $dirs := include "waggle.containerdDirs" $ | fromJson }}
+        {{- $dirs := include "waggle.containerdDirs" $root | fromJson }}
         {{- with $dirs.config }}
+        - name: bypass
+          emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: containerd-config
           hostPath: { path: {{ . }}, type: DirectoryOrCreate }
         {{- end }}
@@ -311,6 +307,15 @@ spec:
         {{- with $hub.tls.existingSecret }}
         - name: huggingface-tls
           secret: { secretName: {{ quote . }}, defaultMode: 0400 }
+        {{- end }}
+        {{- with $providers.config }}
+        - name: providers-config
+          hostPath: { path: {{ quote . }} }
+        - name: providers-bin
+          hostPath: { path: {{ required "credentialProviders.binDir is required: give kubelet's --image-credential-provider-bin-dir" $providers.binDir | quote }} }
+        {{- end }}
+        {{- with $v.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- with $objectsSecrets }}
         - name: objects

@@ -36,6 +36,8 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+      affinity:
+        {{- include "waggle.affinity" dict | nindent 8 }}
       containers:
         - name: overlaybd
           image: {{ include "waggle.image" $ | quote }}

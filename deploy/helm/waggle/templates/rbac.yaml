@@ -29,6 +29,12 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [get, list, watch]
+  {{- with .Values.rbac.securityContextConstraints }}
+  - apiGroups: [security.openshift.io]
+    resources: [securitycontextconstraints]
+    resourceNames: [{{ quote . }}]
+    verbs: [use]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -45,7 +51,7 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "waggle.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
-{{- if and (include "waggle.zoneLabel" .) (dig "readNodes" true .Values.rbac) }}
+{{- if or .Values.startupTaint (and (include "waggle.zoneLabel" .) (dig "readNodes" true .Values.rbac)) }}
 {{- $nodes := printf "%s-%s-nodes" .Release.Namespace $name }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -57,7 +63,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get]
+    verbs: [get{{ if .Values.startupTaint }}, patch{{ end }}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

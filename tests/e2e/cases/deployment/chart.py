@@ -33,6 +33,8 @@ TENANTS = {
     "objects": {"buckets": {"data": {"endpoint": "https://s3.example", "readOnly": True}}}}
 DEPLOYMENTS = {
     "objects": OBJECTS, "several tenants": TENANTS,
+    "GCS and Azure": {"objects": {"buckets": {"weights": {"provider": "gcs"},
+                                              "models": {"provider": "azure", "endpoint": "https://account.blob.example"}}}},
     **GOOD, "models": MODELS, "another port for models": {"ports": {"huggingface": 31002}},
     "models on the pod network": {**GOOD["pod network with policies"], "huggingface": {"service": {"enabled": True}}}}
 REFUSED = [

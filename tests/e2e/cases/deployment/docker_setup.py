@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import pathlib
 import subprocess
 
 from harness.cases import Skip, case, expect, expect_equal
@@ -104,3 +105,16 @@ def _(context):
     states(config, node, "revert")
     configure({})
     expect_equal(snapshot(f"{home}/certs.d"), {}, "the host directories after revert")
+
+
+@case("the file of dockerd's --config-file counts in place of daemon.json")
+def _(context):
+    home = context.scratch.dir("docker")
+    node = Site(context.scratch).node().start().wait_ready()
+    settings = {"pidfile": f"{home}/pid", "features": {"containerd-snapshotter": True}}
+    write(f"{home}/daemon.json", json.dumps(settings))
+    write(f"{home}/other.json", json.dumps({**settings, "insecure-registries": ["a.test"]}))
+    daemon = context.scratch.start("dockerd", ["sh", "-c", "sleep 600; :", "dockerd", f"--config-file={home}/other.json"])
+    write(f"{home}/pid", str(daemon.pid))
+    wait_for(lambda: b"other.json" in pathlib.Path(f"/proc/{daemon.pid}/cmdline").read_bytes(), 30, "the process runs")
+    expect_equal(states(f"{home}/daemon.json", node, "apply", "a.test")["a.test"], "skipped", "the insecure registry")

@@ -98,3 +98,32 @@ def _(context):
         lines = [line for line in node.log().splitlines() if " zone" in line]
         expect(len(lines) == 1 and message in lines[0] if message else not lines, f"{name}: {lines}")
         expect_equal(node.waggle("reload").returncode, 0, f"{name}: the exit code of a reload")
+
+
+@case("a ready pod removes only its startup taint, also if the Node changes meanwhile, and reports a bypass")
+def _(context):
+    worker = {"metadata": {"resourceVersion": "1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.7.2"}},
+              "spec": {"taints": [{"key": "example.org/new", "effect": "NoSchedule"}]}}
+    other = {"key": "gpu", "value": "yes", "effect": "NoExecute"}
+
+    def answer(request):
+        if request.path != "/api/v1/nodes/worker":
+            return Response(201, {}, request.body)
+        if request.method == "PATCH":
+            if worker["metadata"]["resourceVersion"] == "1":
+                worker["metadata"]["resourceVersion"] = "2"
+                worker["spec"]["taints"].append(other)
+            patch = json.loads(request.body)
+            if patch.get("metadata", worker["metadata"]) != worker["metadata"]:
+                return Response(409)
+            worker["spec"] = patch["spec"]
+        return Response(200, {}, json.dumps(worker).encode())
+
+    with open(os.path.join(context.scratch.path, "bypass"), "w") as file:
+        file.write("1.0 config_path is not set\n2.2 \n")
+    lan = Lan(context.scratch)
+    pod = Pod(lan.host("pod", (lan.switch("wire"), ["10.9.0.1/24"])), [], answer, {
+        "WAGGLE_KUBERNETES_NODE": "worker", "WAGGLE_KUBERNETES_STARTUP_TAINT": "example.org/new",
+        "WAGGLE_KUBERNETES_BYPASS_FILE": file.name})
+    wait_for(lambda: worker["spec"]["taints"] == [other], 30, "only the other taint is left")
+    wait_for(lambda: "P2PBypassed" in pod.events(), 30, "the event")

@@ -253,7 +253,7 @@ def _(context):
 def _(_context):
     for values, seconds in (({}, 300), ({"terminationGracePeriodSeconds": 45}, 45)):
         manifests = render(values)[1]
-        expect(f"terminationGracePeriodSeconds: {seconds}" in manifests and f"STOP_TIMEOUT, value: {seconds}s" in manifests,
+        expect(f"terminationGracePeriodSeconds: {seconds}" in manifests and f'STOP_TIMEOUT, value: "{seconds}s"' in manifests,
                str(values))
     expect("STOP_TIMEOUT" not in render({"config": {"node": {"stop_timeout": "20s"}}})[1], "the variable overrides the key")
 

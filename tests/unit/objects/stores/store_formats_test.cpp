@@ -27,6 +27,25 @@ std::string field_names(const Fields& fields) {
 }  // namespace
 
 TEST_SUITE("objects/stores") {
+  // The addresses are those of botocore.
+  TEST_CASE("role endpoints follow the partition and the SDK's variables") {
+    const auto sts = [](const char* region, const char* fips) {
+      return plan_credentials("", false, region, {{"AWS_USE_FIPS_ENDPOINT", fips}}).roles.sts_url;
+    };
+    CHECK(sts("eusc-de-east-1", "") == "https://sts.eusc-de-east-1.amazonaws.eu");
+    CHECK(sts("us-isob-east-1", "false") == "https://sts.us-isob-east-1.sc2s.sgov.gov");
+    CHECK(sts("us-west-2", "true") == "https://sts-fips.us-west-2.amazonaws.com");
+    CHECK(sts("us-gov-west-1", "true") == "https://sts.us-gov-west-1.amazonaws.com");
+    CHECK(
+        plan_credentials("", true, "", {{"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "ipv6"}}).url ==
+        "http://[fd00:ec2::254]");
+    const std::map<std::string, std::string> both = {
+        {"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1/full"},
+        {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/relative"}};
+    CHECK(plan_credentials("", true, "", both).url == "http://169.254.170.2/relative");
+    CHECK(plan_credentials("", false, "", both).warning.find("Pod Identity") != std::string::npos);
+  }
+
   TEST_CASE("a credentials file is read as people save it") {
     for (const char* text : {
              "[default]\naws_access_key_id = AK\naws_secret_access_key = s/e+c=\n",

@@ -27,6 +27,12 @@ spec:
   tolerations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
+  {{- with .Values.nodeSelector }}
+  nodeSelector:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  affinity:
+    {{- include "waggle.nodeAffinity" . | nindent 4 }}
   containers:
     - name: test
       image: {{ include "waggle.image" . | quote }}
@@ -39,6 +45,29 @@ spec:
           wget -q -O - http://{{ $peers }}:{{ .Values.ports.ops }}/readyz
           echo "this node's mirror answers on loopback:"
           wget -q -O - http://127.0.0.1:{{ .Values.ports.mirror }}/v2/
+          echo "containerd is set up to use waggle on every node:"
+          check() {
+            name=$1 && shift
+            for address; do
+              metrics=$(timeout 2 wget -q -O - "http://${address%:*}:{{ .Values.ports.ops }}/metrics" 2>/dev/null) || continue
+              if echo "$metrics" | grep -qx 'waggle_runtime_bypassed 1'; then echo "$name"; fi
+              return
+            done
+            echo "$name was not checked: its port {{ .Values.ports.ops }} cannot be reached from here" >&2
+          }
+          set -f
+          members=$(wget -q -O - --header 'Host: localhost' http://{{ $peers }}:{{ .Values.ports.ops }}/api/v1/members)
+          bypassed=$(echo "$members" | tr -d ' \n"' | tr '{,' '\n ' |
+            sed -n 's/.* name:\([^ ]*\) state:alive addresses:.\(.*\). path:.*/\1 \2/p' |
+            while read -r member; do
+              check $member &
+              if [ $((started = (started + 1) % 64)) = 0 ]; then wait; fi
+            done)
+          if [ -n "$bypassed" ]; then
+            echo "image pulls bypass waggle on" $bypassed
+            echo "for the cause, run: kubectl -n {{ .Release.Namespace }} get events --field-selector reason=P2PBypassed"
+            exit 1
+          fi
           echo "ok"
       securityContext:
         {{- include "waggle.locked" . | nindent 8 }}

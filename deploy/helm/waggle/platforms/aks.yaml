@@ -1,0 +1,11 @@
+# Azure Kubernetes Service. Its containerd reads the default hostsDir.
+metrics: { aksAutoDiscovery: true }
+# For Azure Blob through workload identity:
+# podLabels: { azure.workload.identity/use: "true" }
+# serviceAccount: { annotations: { azure.workload.identity/client-id: CLIENT_ID } }
+# objects: { buckets: { models: { provider: azure, endpoint: "https://ACCOUNT.blob.core.windows.net" } } }
+#
+# For `preload` from ACR. The provider reads azure.json, which only root may read on the node, so put a copy in a Secret:
+# credentialProviders: { config: /var/lib/kubelet/credential-provider-config.yaml, binDir: /var/lib/kubelet/credential-provider }
+# extraVolumes: [{ name: azure, secret: { secretName: azure-json } }]
+# extraVolumeMounts: [{ name: azure, mountPath: /etc/kubernetes, readOnly: true }]

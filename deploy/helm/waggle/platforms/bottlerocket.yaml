@@ -1,0 +1,5 @@
+# Bottlerocket. Pods cannot change containerd's files there, so name the mirror in the nodes' user data:
+#   [[settings.container-registry.mirrors]]
+#   registry = "*"
+#   endpoint = ["http://127.0.0.1:30000"]
+containerd: { configure: false, contentStore: "" }

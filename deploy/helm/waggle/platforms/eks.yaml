@@ -1,0 +1,7 @@
+# Amazon EKS with Amazon Linux 2023 nodes. For Bottlerocket, use bottlerocket.yaml.
+# containerd 2.1 takes the default config_path, a list, as one directory: set it to /etc/containerd/certs.d in the NodeConfig.
+credentialProviders:
+  config: /etc/eks/image-credential-provider/config.json
+  binDir: /etc/eks/image-credential-provider
+# For S3 through IRSA. With EKS Pod Identity, set instanceRole: true on the bucket instead.
+# serviceAccount: { annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" } }

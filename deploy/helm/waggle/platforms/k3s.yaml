@@ -1,0 +1,4 @@
+# k3s, with its default data directory. It rewrites its hosts.toml files when it starts; waggle repairs them within 30 s.
+containerd:
+  hostsDir: /var/lib/rancher/k3s/agent/etc/containerd/certs.d
+  contentStore: /var/lib/rancher/k3s/agent/containerd/io.containerd.content.v1.content
