@@ -366,6 +366,9 @@ HttpStream::Error exchange_with_mirror(HttpStream& stream, const MirrorAccess& a
         {request.method, host, target, mirror::s3::unsigned_payload, access.region, now},
         *access.credentials, headers);
   }
+  if (access.accepts_gzip && (request.method == "GET" || request.method == "HEAD") &&
+      target.find('?') == std::string::npos)
+    headers.emplace_back("Accept-Encoding", "gzip");
   if (!access.token.empty()) headers.emplace_back("Authorization", "Bearer " + access.token);
   return stream.exchange(request_head(request.method, target, host, headers), request);
 }

@@ -54,6 +54,8 @@ struct MirrorAccess {
   /// Set: requests are signed with Signature Version 4.
   std::optional<mirror::s3::Credentials> credentials{};
   std::string region{};
+  /// Objects come as they are stored, also from a store that would decompress them.
+  bool accepts_gzip = false;
 
   /// "http://127.0.0.1:30002"
   [[nodiscard]] std::string shown() const {

@@ -123,7 +123,8 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity, c
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count(),
-                      shared, keys, payload_->readers(), config.node.data_dir});
+                      shared, keys, payload_->readers(), config.node.data_dir,
+                      config.transfer.early_bytes == "own"});
   const ObjectTableDriver::Deps table{config,  core_,     *content_, *payload_,
                                       *local_, *writers_, files_};
   objects_ = std::make_unique<ObjectServer>(

@@ -40,7 +40,8 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
       unhashed_(deps.store, client_, deps.shared),
       xet_({executor, deps.readers, deps.store, deps.lookups, deps.data_dir + "/xet-early"},
            client_, unhashed_,
-           {config.xet, config.access == "challenge", config.xet_hosts, deps.keys}),
+           {config.xet, config.access == "challenge", config.xet_hosts, deps.keys,
+            deps.awaits_proof}),
       handler_({deps.store, client_, unhashed_, xet_},
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();

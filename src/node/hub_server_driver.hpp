@@ -32,6 +32,7 @@ class HubServer {
     const KeyRing& keys;
     boost::asio::any_io_executor readers;  ///< threads that may wait for a file
     std::string data_dir;
+    bool awaits_proof = false;  ///< transfer.early_bytes is `own`
   };
 
   /// The server does not listen yet.

@@ -137,6 +137,8 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
   const char* section = facts_of(kind).section;
   DownloadSettings settings{{}, "", get.jobs};
   if (kind == MirrorKind::objects) {
+    // A proxy at another endpoint might compress what is stored plain.
+    settings.access.accepts_gzip = get.endpoint.empty();
     if (const auto added = add_aws_credentials(settings.access); !added) return added.error();
     if (const auto url = mirror::Url::parse(get.endpoint)) {
       settings.access.url = *url;

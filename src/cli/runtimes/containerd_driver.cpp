@@ -32,6 +32,7 @@ struct Place {
   HostsTree tree;
   Remarks needs;        ///< what the runtime's own configuration lacks
   std::string problem;  ///< not empty: why nothing can be applied
+  bool is_config_read = true;
 
   explicit Place(const ContainerdOptions& options) {
     if (options.is_docker) {
@@ -67,6 +68,7 @@ struct Place {
       if (options.in_container && is_later_root && !fs::exists(path, error))
         tree.unseen_root = path;
     }
+    is_config_read = config.file_faults.empty();
     needs = {"containerd_needs", "containerd's own configuration",
              missing_settings(config, options.config, hosts_dir)};
   }
@@ -203,7 +205,10 @@ std::string mirror_problem(const ContainerdOptions& options, ContainerdRelease r
 /// A pod cannot see containerd's release, but waggled learns it from the Node. So there is a line
 /// for each release that reads the files differently: see k8s::bypass_cause().
 void write_bypass_file(ContainerdOptions options, const std::vector<Outcome>& outcomes) {
-  const auto failed = std::ranges::find_if(outcomes, &Outcome::failed);
+  const auto failed = std::ranges::find_if(outcomes, [&options](const Outcome& outcome) {
+    const bool is_wanted = !options.registries.empty() || outcome.registry == default_host;
+    return outcome.failed || (is_wanted && outcome.state == "skipped");
+  });
   const std::string given = options.release;
   std::string text;
   if (std::error_code error; !fs::exists(options.config, error))
@@ -212,7 +217,10 @@ void write_bypass_file(ContainerdOptions options, const std::vector<Outcome>& ou
         "platforms/k3s.yaml or rke2.yaml\n";
   for (const char* release : {"1.0", "2.0", "2.1", "2.2"}) {
     if (given.empty()) options.release = release;
-    std::vector<std::string> causes = Place(options).needs.lines;
+    const Place place(options);
+    std::vector<std::string> causes;
+    // containerd has started this pod, so a file that cannot be read here proves nothing.
+    if (place.is_config_read) causes = place.needs.lines;
     if (failed != outcomes.end())
       causes.push_back(failed->file + " is without waggle: " + failed->message);
     text += fmt::format("{} {}\n", release, causes.empty() ? "" : printable_text(causes.front()));

@@ -254,11 +254,11 @@ bool needs_refresh(const HostsTree& tree, const std::vector<HostsChange>& change
   const auto has_block = [&](const HostsChange& change) {
     return remove_mirror(current_text(tree, change.name)).removed;
   };
-  const auto lacks_block = [&](const HostsChange& change) {
-    return change.action == Action::write && !has_block(change);
+  const auto needs_block = [&](const HostsChange& change) {
+    return change.action == Action::write && (was_applied || !has_block(change));
   };
   return !stale_directories(tree).empty() ||
-         (std::ranges::any_of(changes, lacks_block) &&
+         (std::ranges::any_of(changes, needs_block) &&
           (was_applied || std::ranges::any_of(changes, has_block)));
 }
 

@@ -51,7 +51,8 @@ struct HostsRequest {
 
 /// True if `apply --refresh` should make the changes: a route is stale, or a file has lost waggle's
 /// block or is new.
-/// @param was_applied  false: that counts only while another file still has the block
+/// @param was_applied  true: every change counts; false: a lost block counts only while another
+/// file still has the block
 [[nodiscard]] bool needs_refresh(const HostsTree& tree, const std::vector<HostsChange>& changes,
                                  bool was_applied);
 

@@ -115,10 +115,11 @@ Finding judge_bucket(const DoctorFacts::Bucket& bucket) {
       "the S3 store of bucket " + bucket.name + " (" + listing.endpoint + ")";
   const bool has_file = !listing.credentials_file.empty();
   const std::string set_key =
-      has_file ? "write a valid access key and secret to " + listing.credentials_file + " (" + key +
-                     ".credentials_file); no reload is needed"
-               : "correct waggled's AWS_*, AZURE_* or GOOGLE_* variables or its role, or set " +
-                     key + ".credentials_file";
+      has_file
+          ? "write a valid access key and secret to " + listing.credentials_file + " (" + key +
+                ".credentials_file), or another credential for GCS or Azure; no reload is needed"
+          : "correct waggled's AWS_*, AZURE_* or GOOGLE_* variables or its role, or set " + key +
+                ".credentials_file";
   if (bucket.lacks_credentials) {
     return {Level::fail, "buckets", "this node cannot get credentials for " + subject, set_key};
   }

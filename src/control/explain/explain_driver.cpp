@@ -212,10 +212,11 @@ asio::awaitable<std::optional<mirror::ModelListing>> list_explained_model(
 bool add_model_file(Inquiry& inquiry, const mirror::ModelReference& model,
                     const mirror::TreeFile& file) {
   ExplainedPart part{file.path, file.digest(), file.size};
-  if (!part.digest && !file.hash.empty()) {
+  if (!part.digest) {
     const mirror::HubClient& hub = inquiry.content().hub().client();
-    const auto kept =
-        hub.kept(hub.git_name(model.file_route("", file.path), file.hub_id(), file.size));
+    const mirror::HubRoute route = model.file_route(inquiry.found().version, file.path);
+    auto kept = hub.kept_hash(route);
+    if (!kept && !file.hash.empty()) kept = hub.kept(hub.git_name(route, file.hub_id(), file.size));
     if (kept) part.digest = kept->digest;
   }
   return inquiry.add_part(std::move(part));

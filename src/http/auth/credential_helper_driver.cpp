@@ -2,6 +2,7 @@
 #include "http/auth/credential_helper_driver.hpp"
 
 #include "base/files/json_text.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/text.hpp"
 #include "http/error.hpp"
@@ -18,6 +19,7 @@
 #include <climits>
 #include <csignal>
 #include <optional>
+#include <thread>
 
 extern "C" char** environ;  // NOLINT: POSIX declares it nowhere
 
@@ -44,6 +46,8 @@ std::optional<pid_t> start(std::vector<std::string> command, std::vector<std::st
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawn_file_actions_adddup2(&actions, input.read.get(), STDIN_FILENO);
   ::posix_spawn_file_actions_adddup2(&actions, output.write.get(), STDOUT_FILENO);
+  // A verbose program prints its password there.
+  ::posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
   const auto pointers_to = [](std::vector<std::string>& words) {
     std::vector<char*> pointers(words.size() + 1);
     std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
@@ -101,10 +105,12 @@ std::optional<std::string> run_login_program(std::vector<std::string> command,
   if (!child) return std::nullopt;
   input->read.reset();
   output->write.reset();
+  const auto end = std::chrono::steady_clock::now() + time_max;
   auto answer = read_answer(output->read.get(), time_max);
-  if (!answer) ::kill(*child, SIGKILL);
   int status = 0;
-  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
+  while (::waitpid(*child, &status, WNOHANG) == 0) {
+    if (!answer || std::chrono::steady_clock::now() > end) ::kill(*child, SIGKILL);
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   if (!answer || !WIFEXITED(status) || WEXITSTATUS(status) != 0) return std::nullopt;
   return answer;
@@ -133,12 +139,22 @@ Result<Credential> ask_credential_helper(const std::string& helper, const std::s
 Result<Credential> ask_credential_provider(const CredentialProvider& provider,
                                            const std::string& registry,
                                            const std::string& repository) {
+  const TimePoint began = steady_now();
+  if (began < provider.paused_until->load()) return MirrorError::no_credential;
   const nlohmann::json request = {{"apiVersion", provider.api_version},
                                   {"kind", "CredentialProviderRequest"},
                                   {"image", registry + "/" + repository}};
   const auto answer = run_login_program(provider.command, provider.environment,
-                                        dump_json(request) + "\n", credential_provider_time_max);
+                                        dump_json(request) + "\n", credential_helper_time_max);
   const nlohmann::json response = parse_json(answer.value_or(""));
+  // The wait for the output is rounded down to milliseconds.
+  if (!answer && steady_now() - began > credential_helper_time_max - std::chrono::milliseconds(2)) {
+    *provider.paused_until = steady_now() + credential_provider_pause;
+    provider.warn("gave no answer in 5 s, and is not run for a minute");
+  } else if (!response.is_object()) {
+    provider.warn(answer ? "printed no JSON object"
+                         : "has failed or cannot be run; run it as waggled's user to see why");
+  }
   if (!response.contains("auth")) return MirrorError::no_credential;
   const auto logins =
       DockerConfig::parse(dump_json(nlohmann::json{{"auths", response.at("auth")}}));

@@ -24,8 +24,8 @@ inline constexpr Duration credential_helper_time_max = std::chrono::seconds(5);
     const std::string& helper, const std::string& registry,
     Duration time_max = credential_helper_time_max);
 
-/// A provider asks a metadata service and then the registry's API.
-inline constexpr Duration credential_provider_time_max = std::chrono::seconds(15);
+/// After a provider has exceeded that time.
+inline constexpr Duration credential_provider_pause = std::chrono::minutes(1);
 
 /// The same for a provider.
 [[nodiscard]] Result<Credential> ask_credential_provider(const CredentialProvider& provider,

@@ -103,7 +103,8 @@ void UpstreamAuth::async_ask_helper(const HelperKey& key, std::function<Result<C
   auto& waiters = helper_waiters_[key];
   waiters.push_back(std::move(done));
   if (waiters.size() > 1) return;
-  if (!helpers_) helpers_.emplace(1);
+  constexpr std::size_t helpers_at_once = 8;
+  if (!helpers_) helpers_.emplace(helpers_at_once);
   post_task(*helpers_,
             [weak = weak_from_this(), executor = pool_->executor, key, ask = std::move(ask)] {
               post_task(executor, [weak, key, found = ask()] {

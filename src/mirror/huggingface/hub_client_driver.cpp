@@ -116,7 +116,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
   if (!record.lacks_hub_hash() && !has_opaque_tags_) co_return answer;
   if (record.commit.empty() && is_commit(file.revision)) record.commit = file.revision;
   // That hash may be of wrong bytes, so it must not make a new download fail.
-  const auto hashed = kept(hashed_name(endpoint_, file.at(record.commit)));
+  const auto hashed = kept_hash(file.at(record.commit));
   if (hashed && hashed->digest && store_.is_available(*hashed->digest)) {
     record.digest = hashed->digest;
     record.size = hashed->size;
@@ -322,6 +322,10 @@ HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& ca
 std::optional<HubRecord> HubClient::kept(const std::string& name) const {
   const auto value = shared_.last(name);
   return value ? HubRecord::from_name(*value) : std::nullopt;
+}
+
+std::optional<HubRecord> HubClient::kept_hash(const HubRoute& file) const {
+  return kept(hashed_name(endpoint_, file));
 }
 
 std::optional<HubRecord> HubClient::last_known(const HubRoute& route,

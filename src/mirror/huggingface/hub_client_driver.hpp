@@ -102,6 +102,8 @@ class HubClient {
   [[nodiscard]] std::string git_name(const HubRoute& route, const std::string& sha1,
                                      std::uint64_t size) const;
   [[nodiscard]] std::optional<HubRecord> kept(const std::string& name) const;
+  /// The kept result of hash_file().
+  [[nodiscard]] std::optional<HubRecord> kept_hash(const HubRoute& file) const;
   /// What the cluster last knew that this caller may see.
   [[nodiscard]] std::optional<HubRecord> last_known(const HubRoute& route,
                                                     const HubCaller& caller) const;

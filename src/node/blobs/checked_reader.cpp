@@ -54,7 +54,7 @@ content::Async<content::BodyPart> CheckedReader::next(mirror::ByteRange rest,
     proven_ = hashed_ == size_ && check_.finish();
     if (proven_ && on_proven_) on_proven_();
   }
-  if (!proven_) co_return mirror::MirrorError::unavailable;
+  if (!proven_) co_return mirror::MirrorError::rejected;
   co_return content::BodyPart::of(ByteView(tail_).subspan(rest.first - kept_from, rest.size()));
 }
 

@@ -14,7 +14,7 @@
 namespace waggle::node {
 
 /// Read from its first byte on, the blob's last limits::held_tail_bytes are given out only when all
-/// of it has its digest; wrong bytes end in MirrorError::unavailable, so the client never has a
+/// of it has its digest; wrong bytes end in MirrorError::rejected, so the client never has a
 /// complete wrong blob. Reads that begin elsewhere pass unchecked (their client checks the whole),
 /// unless somebody else gave out what is before them: then that is read too, for the digest.
 /// @pre  reads follow each other, and the inner reader's parts are in memory

@@ -4,6 +4,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/user_text.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <unistd.h>
 #include <yaml-cpp/yaml.h>
@@ -37,6 +38,9 @@ mirror::CredentialProvider read_provider(const YAML::Node& entry, const std::str
                                    variable["value"].as<std::string>(""));
   provider.images = entry["matchImages"].as<std::vector<std::string>>();
   provider.api_version = entry["apiVersion"].as<std::string>();
+  provider.warn = [program = provider.command.front()](const std::string& problem) {
+    logger(LogModule::upstream).warn("the credential provider {} {}", program, problem);
+  };
   return provider;
 }
 

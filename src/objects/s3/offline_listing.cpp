@@ -2,6 +2,7 @@
 #include "objects/s3/offline_listing.hpp"
 
 #include "objects/s3/list_pages.hpp"
+#include "objects/stores/azure_messages.hpp"
 
 #include <algorithm>
 #include <array>
@@ -43,6 +44,7 @@ OfflineListing::OfflineListing(const Request& request, std::vector<ListedObject>
 }
 
 bool OfflineListing::can_answer(const Request& request) {
+  if (request.parameter("marker").value_or("").starts_with(azure_marker_prefix)) return false;
   constexpr auto known =
       std::to_array<std::string_view>({"list-type", "prefix", "delimiter", "encoding-type",
                                        "max-keys", "marker", "start-after", "fetch-owner", "x-id"});

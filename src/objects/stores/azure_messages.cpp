@@ -18,7 +18,6 @@ namespace waggle::mirror::s3 {
 namespace {
 
 constexpr const char* azure_version = "2021-12-02";
-constexpr std::string_view azure_marker_prefix = "waggle-azure-marker.";
 
 /// Azure encodes a name that XML cannot hold.
 std::string azure_name_of(pugi::xml_node entry) {

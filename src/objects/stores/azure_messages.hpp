@@ -11,6 +11,9 @@
 
 namespace waggle::mirror::s3 {
 
+/// Begins a marker or token that carries Azure's marker, and names no key.
+inline constexpr std::string_view azure_marker_prefix = "waggle-azure-marker.";
+
 /// From the endpoint's path, as for Azurite, or else from its host name.
 [[nodiscard]] std::string azure_account(const std::string& endpoint);
 /// Appends x-ms-version, and with an account key the signature of a request without a body.

@@ -78,7 +78,10 @@ class AzureRead {
     sent_ = send_(std::move(request));
     auto head = co_await sent_->start();
     // StoreClient has already put a refusal into the terms of S3.
-    if (!head || head->status < 400 || is_store_refusal(head->status)) co_return head;
+    if (!head || head->status < 300 || head->status == 304 || is_store_refusal(head->status))
+      co_return head;
+    // The page of a redirect may quote the URL, which has the SAS.
+    if (head->status < 400) co_return refuse(read_store_refusal(head->status, {}, "").error);
     std::string body;
     static_cast<void>(co_await append_body(sent_.get(), &body, xml_bytes_max));
     const std::string code(head->header("x-ms-error-code"));

@@ -96,6 +96,18 @@ std::string_view without_quotes(std::string_view text) {
   return text;
 }
 
+/// Drops the parameters of a listing's URL, and encodes the plus signs of a decoded signature.
+std::string plain_sas(std::string_view query) {
+  std::string sas;
+  for (const std::string_view field : split_at(query, '&')) {
+    if (field.starts_with("restype=") || field.starts_with("comp=")) continue;
+    if (!sas.empty()) sas += '&';
+    for (const char c : field)
+      sas += c == '+' && field.starts_with("sig=") ? "%2B" : std::string(1, c);
+  }
+  return sas;
+}
+
 /// Takes a line, or a part of a connection string. Anything that is neither a SAS nor a key is
 /// ignored.
 void read_azure_item(std::string_view item, Credentials& found) {
@@ -106,8 +118,8 @@ void read_azure_item(std::string_view item, Credentials& found) {
     take_until(value, '=');
   }
   const bool is_named = name.find('?') == std::string::npos &&
-                        (name.find("azure_") != std::string::npos || name == "accountkey" ||
-                         name == "sharedaccesssignature");
+                        (name.find('_') != std::string::npos || name == "sas" || name == "key" ||
+                         name == "accountkey" || name == "sharedaccesssignature");
   if (iequals(item.substr(0, item.find('=')), "AccountName") ||
       (is_named && name.ends_with("_account"))) {
     found.access_key = without_quotes(value);
@@ -116,8 +128,8 @@ void read_azure_item(std::string_view item, Credentials& found) {
   if (is_named) item = without_quotes(value);
   item.remove_prefix(item.find('?') + 1);
   constexpr std::size_t key_bytes_min = 32;
-  if (parameter_of(decode_query(item), "sig")) {
-    found.sas = item;
+  if (std::string sas = plain_sas(item); parameter_of(decode_query(sas), "sig")) {
+    found.sas = std::move(sas);
   } else if (from_base64(item).value_or(Bytes()).size() >= key_bytes_min) {
     found.secret_key = item;
   }
@@ -130,6 +142,9 @@ CredentialsOrProblem parse_azure_secret(std::string_view text, const std::string
     for (const std::string_view item : split_at(line.substr(0, line.find(" #")), ';'))
       read_azure_item(item, found);
   }
+  std::string unwrapped(text);
+  std::erase_if(unwrapped, [](char c) { return c == '\r' || c == '\n'; });
+  if (from_base64(unwrapped)) read_azure_item(unwrapped, found);
   if (!found.sas.empty()) {
     if (!is_sendable(found.sas) || found.sas.find('#') != std::string::npos)
       return std::string("has a SAS with a blank, # or non-ASCII character");
@@ -281,6 +296,7 @@ std::optional<RoleChain> plan_exchange(const CredentialPlan& plan, std::string_v
   if (!file.problem.empty()) {
     chain.problem = "it is not valid JSON: " + file.problem;
   } else if (plan.provider == Provider::azure) {
+    if (file.root.contains("connectionString")) return std::nullopt;
     chain.problem = plan_principal(chain.source, file, plan.roles.environment);
   } else if (file.root.contains("type")) {
     chain.problem = plan_google_file(chain.source, file);
@@ -291,9 +307,13 @@ std::optional<RoleChain> plan_exchange(const CredentialPlan& plan, std::string_v
 }
 
 CredentialsOrProblem parse_store_credentials(const CredentialPlan& plan, std::string_view bytes) {
-  if (plan.provider == Provider::azure)
-    return parse_azure_secret(decode_user_text(bytes), plan.account);
-  return parse_credentials_file(bytes, plan.profile);
+  if (plan.provider != Provider::azure) return parse_credentials_file(bytes, plan.profile);
+  // `az storage account` prints its keys and connection strings as JSON.
+  const std::string text = decode_user_text(bytes);
+  const nlohmann::json json = parse_json(text);
+  const std::string printed = json.is_array() && !json.empty() ? text_in(json.front(), "value")
+                                                               : text_in(json, "connectionString");
+  return parse_azure_secret(text_or(printed, text), plan.account);
 }
 
 std::string signed_assertion(const CredentialPlan& plan, std::int64_t unix_seconds) {

@@ -3,3 +3,4 @@
 #   registry = "*"
 #   endpoint = ["http://127.0.0.1:30000"]
 containerd: { configure: false, contentStore: "" }
+credentialProviders: { config: "" }   # as a role beside eks.yaml

@@ -46,6 +46,11 @@ struct ListedModel {
 [[nodiscard]] boost::asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps,
                                                                 const ModelRequest* request,
                                                                 ListedModel* listed);
+/// Releases up to 0.4.0 have kept listings without xet ids, which some clients need in an outage.
+[[nodiscard]] bool lacks_xet_ids(const mirror::StoredListing& listing);
+/// The Hub's current page of a tree; nullopt unless it comes soon and has xet ids.
+[[nodiscard]] boost::asio::awaitable<std::optional<mirror::HubAnswer>> page_with_xet_ids(
+    const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route);
 /// @pre resolve_model() has succeeded
 [[nodiscard]] boost::asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps,
                                                                    const ModelRequest* request,

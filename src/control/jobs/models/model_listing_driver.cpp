@@ -34,6 +34,14 @@ asio::awaitable<bool> wait_for_stored_listing(const ModelJobDeps* deps,
   co_return co_await core.waits().until(has_arrived, is_alone ? Duration() : deadline - core.now());
 }
 
+constexpr Duration xet_ids_wait_max = std::chrono::seconds(3);
+
+bool page_lacks_xet_ids(const std::string& body) {
+  mirror::StoredListing page;
+  page.add_page(mirror::HubDocument::from_blob(body).json);
+  return lacks_xet_ids(page);
+}
+
 asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
     const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route,
     ListedModel* listed) {
@@ -42,6 +50,12 @@ asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
                                                  request->options.asks_afresh)
                         : deps->hub.document(route, request->caller, warm_stall_time_max);
   auto answer = co_await std::move(asking);
+  const bool is_kept = answer && answer->body && !answer->is_last_known &&
+                       answer->source != content::Source::upstream;
+  if (!is_info && request->options.pin && is_kept && page_lacks_xet_ids(*answer->body)) {
+    const auto newer = co_await page_with_xet_ids(deps, request, route);
+    if (newer) answer = *newer;
+  }
   bool is_stored = true;
   if (!answer) is_stored = co_await wait_for_stored_listing(deps, request);
   if (!answer && is_stored)
@@ -133,6 +147,25 @@ asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps, const Model
   listed->listing.info = info->json;
   listed->listing.is_public = json && json->is_public.value_or(false);
   co_return "";
+}
+
+bool lacks_xet_ids(const mirror::StoredListing& listing) {
+  bool has_lfs_file = false;
+  for (const auto& [path, entry] : listing.entries) {
+    if (!entry.xet_id.empty()) return false;
+    has_lfs_file = has_lfs_file || !entry.lfs_oid.empty();
+  }
+  return has_lfs_file;
+}
+
+asio::awaitable<std::optional<mirror::HubAnswer>> page_with_xet_ids(const ModelJobDeps* deps,
+                                                                    const ModelRequest* request,
+                                                                    mirror::HubRoute route) {
+  if (request->caller.is_offline) co_return std::nullopt;
+  const auto page = co_await deps->hub.refresh(route, request->caller, xet_ids_wait_max);
+  if (!page || !page->body || page->record.status != 200 || page_lacks_xet_ids(*page->body))
+    co_return std::nullopt;
+  co_return *page;
 }
 
 asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps, const ModelRequest* request,

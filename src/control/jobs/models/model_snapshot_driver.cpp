@@ -34,6 +34,15 @@ boost::asio::awaitable<SnapshotPtr> ModelSnapshots::find_stored(Snapshot outline
   const Snapshots& snapshots = deps_.job.snapshots;
   const SnapshotPtr stored =
       snapshots.newest([&](const Snapshot& other) { return other.pin == outline.pin; });
+  if (stored && request_.options.pin && !stored->names.empty()) {
+    const std::optional<content::NamedBlob> blob = stored->names.begin()->second;
+    const auto listing = co_await load(blob);
+    if (listing && lacks_xet_ids(*listing)) {
+      const mirror::HubRoute tree = request_.model.tree_route(stored->version);
+      const auto page = co_await page_with_xet_ids(&deps_, &request_, tree);
+      if (page) co_return nullptr;
+    }
+  }
   if (!stored || stored->files.empty() || !snapshots.state_of(*stored).has_all_blobs)
     co_return nullptr;
   const auto has_listing = [&](const std::string& folder) {

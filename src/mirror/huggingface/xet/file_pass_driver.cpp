@@ -133,8 +133,7 @@ content::Async<void> FilePass::read_term(content::HeldParts* held, content::Sour
     auto part = co_await reader_->next(rest, std::chrono::steady_clock::now() + hub_patience);
     if (part.error() == MirrorError::timeout) continue;
     if (!part) {
-      is_wrong_ =
-          part.error() == MirrorError::unavailable && size_ - rest.first <= limits::held_tail_bytes;
+      is_wrong_ = part.error() == MirrorError::rejected;
       co_return part.error();
     }
     part->source = source;

@@ -7,6 +7,7 @@
 #include "content/held_parts_driver.hpp"
 #include "mirror/huggingface/xet/early_terms.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,7 +25,7 @@ using TermParts = std::shared_ptr<const content::HeldParts>;
 /// Owned by a shared_ptr. All calls on the node's thread.
 class FilePass : public std::enable_shared_from_this<FilePass> {
  public:
-  /// A pass ends when no client has asked for a term for this long.
+  /// A pass ends when no client has asked for a term of its repository for this long.
   static constexpr Duration idle_max = std::chrono::seconds(30);
 
   struct Deps {
@@ -34,6 +35,7 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
     /// How far it reads ahead of the clients if the cache does not store the file.
     std::function<std::uint64_t()> memory_bytes_max;
     std::function<void(const FilePass&)> on_end;  ///< of the read
+    std::string repository;
   };
 
   /// @pre blob.size > 0
@@ -46,6 +48,10 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   [[nodiscard]] std::shared_ptr<void> add_waiter() const { return waiters_; }
   [[nodiscard]] bool has_waiters() const { return waiters_.use_count() > 1; }
   [[nodiscard]] bool keeps(std::uint64_t term) const { return kept_.contains(term); }
+  /// A client has few requests open, so its request for this file may be queued behind that one.
+  void note_request(const std::string& repository) {
+    if (is_reading() && repository == deps_.repository) asked_at_ = steady_now();
+  }
   /// Null if it no longer keeps the term.
   [[nodiscard]] TermParts take(std::uint64_t term);
 
@@ -54,7 +60,7 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   [[nodiscard]] bool is_proven() const;
   [[nodiscard]] bool is_reading() const { return reader_ != nullptr; }
   [[nodiscard]] bool is_idle() const {
-    return !has_waiters() && steady_now() - taken_at_ >= idle_max;
+    return !has_waiters() && steady_now() - std::max(taken_at_, asked_at_) >= idle_max;
   }
   [[nodiscard]] boost::system::error_code error() const { return error_; }
   /// The error is, or may be, that the bytes have failed their digest.
@@ -77,6 +83,7 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   std::set<std::uint64_t> taken_;
   std::shared_ptr<int> waiters_ = std::make_shared<int>();
   TimePoint taken_at_ = steady_now();
+  TimePoint asked_at_{};
   bool is_skipping_ = false;  ///< the clients only wait for later terms
   boost::system::error_code error_;
   bool is_wrong_ = false;

@@ -97,8 +97,10 @@ asio::awaitable<std::optional<XetFiles::Found>> XetFiles::find(HubRoute reposito
     if (!page || !page->body) break;
     const HubDocument document = HubDocument::from_blob(*page->body);
     if (!note_entries(repository, document.json) && !id.empty() && !page->is_last_known &&
-        may_refresh(route)) {
+        !refreshed_.contains(route.target())) {
       page = co_await hub_.refresh(route, caller, search_time_max);
+      // Only now, because the plans of other files need the same answer.
+      if (page) static_cast<void>(may_refresh(route));
       if (page && page->body) note_entries(repository, HubDocument::from_blob(*page->body).json);
     }
     found = co_await follow_hint(repository, caller, id);

@@ -39,6 +39,17 @@ std::optional<XetRequest> parse_xet_token_request(std::string_view path) {
   return XetRequest{XetRequest::Kind::token, route};
 }
 
+std::uint64_t last_term_offset(std::uint64_t file_size) {
+  return file_size <= xet_term_bytes
+             ? 0
+             : (file_size - limits::held_tail_bytes) / limits::MiB * limits::MiB;
+}
+
+std::uint64_t term_at(std::uint64_t offset, std::uint64_t file_size) {
+  const std::uint64_t last = last_term_offset(file_size);
+  return (offset < last ? offset : last + xet_term_bytes - 1) / xet_term_bytes;
+}
+
 }  // namespace
 
 std::optional<XetRequest> XetRequest::parse(std::string_view method, std::string_view target) {
@@ -73,9 +84,15 @@ std::string xet_token_target(const HubRoute& route) {
   return "/api/" + route.typed_repository() + std::string(xet_token_call) + route.revision;
 }
 
+std::uint64_t xet_term_count(std::uint64_t file_size) {
+  return file_size == 0 ? 0 : term_at(file_size - 1, file_size) + 1;
+}
+
 ByteRange xet_term_range(std::uint64_t term, std::uint64_t file_size) {
   WAGGLE_ASSERT(term < xet_term_count(file_size));
-  return {term * xet_term_bytes, std::min(file_size, (term + 1) * xet_term_bytes) - 1};
+  const std::uint64_t last = last_term_offset(file_size);
+  if (term * xet_term_bytes >= last) return {last, file_size - 1};
+  return {term * xet_term_bytes, std::min(last, (term + 1) * xet_term_bytes) - 1};
 }
 
 std::uint64_t xet_framed_size(std::uint64_t bytes) {
@@ -96,8 +113,8 @@ std::string XetPlan::to_json() const {
   const std::string salt = sha256_of(as_bytes(grant)).hex();
   Json terms = Json::array();
   Json xorbs = Json::object();
-  for (std::uint64_t term = range.first / xet_term_bytes; term <= range.last / xet_term_bytes;
-       ++term) {
+  const std::uint64_t first = term_at(range.first, file_size);
+  for (std::uint64_t term = first; term <= term_at(range.last, file_size); ++term) {
     const std::uint64_t size = xet_term_range(term, file_size).size();
     const std::string id = sha256_of(as_bytes(salt + std::to_string(term))).hex();
     const Json chunks = {{"start", 0}, {"end", xet_chunk_count(size)}};
@@ -112,9 +129,10 @@ std::string XetPlan::to_json() const {
     }
     xorbs[id].push_back(std::move(place));
   }
-  return dump_json(Json{{"offset_into_first_range", range.first % xet_term_bytes},
-                        {"terms", std::move(terms)},
-                        {version == 1 ? "fetch_info" : "xorbs", std::move(xorbs)}});
+  return dump_json(
+      Json{{"offset_into_first_range", range.first - xet_term_range(first, file_size).first},
+           {"terms", std::move(terms)},
+           {version == 1 ? "fetch_info" : "xorbs", std::move(xorbs)}});
 }
 
 }  // namespace waggle::mirror

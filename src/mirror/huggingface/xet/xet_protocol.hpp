@@ -38,9 +38,9 @@ struct XetRequest {
 
 [[nodiscard]] std::string xet_token_target(const HubRoute& route);
 
-[[nodiscard]] inline std::uint64_t xet_term_count(std::uint64_t file_size) {
-  return (file_size + xet_term_bytes - 1) / xet_term_bytes;
-}
+/// The last of several terms has only about 1 MiB: it waits for the proof, and the client then has
+/// little left to do.
+[[nodiscard]] std::uint64_t xet_term_count(std::uint64_t file_size);
 /// @pre term < xet_term_count(file_size)
 [[nodiscard]] ByteRange xet_term_range(std::uint64_t term, std::uint64_t file_size);
 /// The size of so many bytes with their chunk headers.

@@ -81,8 +81,14 @@ class XetStore::Exchange final : private HubReply {
 
  private:
   asio::awaitable<void> serve_token() {
-    const XetOffer offer = xet_.offer(exchange_.request(), config_, false);
+    const XetOffer offer = xet_.possible_offer(exchange_.request(), config_, false);
     if (offer.url.empty()) co_return;
+    if (!xet_.settings_.is_enabled) {
+      // A client that has kept xet ids cannot use HTTP, so in an outage only this store can serve
+      // it.
+      const auto asked = co_await hub_.endpoint().ask("GET", xet_token_target(route_), caller_);
+      if (asked && asked->head.status < 500 && asked->head.status != 429) co_return;
+    }
     const auto probe = co_await xet_.files_.find(route_, caller_, "");
     if (!probe) co_return;
     if (!probe->described || probe->described->record.status != 200)
@@ -137,6 +143,8 @@ class XetStore::Exchange final : private HubReply {
     const auto stamp = co_await xet_.terms_.stamp_plan(grant_, range->first);
     if (!stamp) co_return co_await refuse_wrong_file();
     grant_.issued_ms = *stamp;
+    if (file_.digest && range->first == 0)
+      xet_.terms_.prepare(grant_, hub_.lfs_file(route_, caller_, file_));
     const std::string url = std::exchange(grant_.store_url, {});
     const XetPlan plan{request_.version, file_.size, *range, url, seal()};
     co_await respond(200, content_headers(), plan.to_json());
@@ -193,6 +201,9 @@ class XetStore::Exchange final : private HubReply {
     if (exchange_.request().is_head()) co_return begin(size, range);
     const auto term = co_await read_term();
     if (!term && term.error() == MirrorError::rejected) co_return co_await refuse_wrong_file();
+    if (!term && (is_unauthorized(term.error()) || term.error() == MirrorError::not_found))
+      co_return co_await refuse(
+          404, {}, "waggle: the Hub does not deliver this file: " + term.error().message());
     if (!term) co_return co_await fail(term.error());
     served_.source = term->parts->parts().front().source;
     note_first_byte();
@@ -247,7 +258,12 @@ class XetStore::Exchange final : private HubReply {
 
 XetOffer XetStore::offer(const HttpRequest& request, const HubHandlerConfig& config,
                          bool is_outage) const {
-  if (!settings_.is_enabled || resumes_only_after_timeout(request.header("User-Agent"))) return {};
+  return settings_.is_enabled ? possible_offer(request, config, is_outage) : XetOffer();
+}
+
+XetOffer XetStore::possible_offer(const HttpRequest& request, const HubHandlerConfig& config,
+                                  bool is_outage) const {
+  if (resumes_only_after_timeout(request.header("User-Agent"))) return {};
   // hf_xet renews its token under huggingface_hub's User-Agent, but without its other headers.
   const bool is_library = !request.header("X-Amzn-Trace-Id").empty() || request.is_http_1_0;
   const auto header = [&](std::string_view name) {
@@ -274,7 +290,7 @@ bool XetStore::covers(const XetOffer& offer, const std::string& sha256, std::uin
   if (size < offer.file_bytes_min) return false;
   // No term could leave before the proof. Any repository may claim a sha256, so the choice would
   // tell whether another's file is cached.
-  if (offer.is_proxied || !store_.can_store())
+  if (offer.is_proxied || settings_.awaits_proof || !store_.can_store())
     return !settings_.hides_cache && terms_.is_local(*digest);
   // hf_xet would repeat its requests for minutes before it fails.
   return !offer.is_outage || store_.is_available(*digest);

@@ -32,6 +32,7 @@ class XetStore {
     bool hides_cache = false;            ///< huggingface.access is `challenge`
     std::vector<std::string> xet_hosts;  ///< huggingface.xet_hosts
     const KeyRing& keys;
+    bool awaits_proof = false;  ///< transfer.early_bytes is `own`
   };
 
   /// @param hub, unhashed  must outlive the object
@@ -56,6 +57,10 @@ class XetStore {
 
  private:
   class Exchange;
+
+  /// What offer() gives if xet is enabled.
+  [[nodiscard]] XetOffer possible_offer(const HttpRequest& request, const HubHandlerConfig& config,
+                                        bool is_outage) const;
 
   content::BlobStore& store_;
   HubClient& hub_;

@@ -69,6 +69,11 @@ content::Async<std::uint64_t> XetTerms::stamp_plan(XetGrant grant, std::uint64_t
   co_return early_.stamp(unix_now_ms(), key, is_early);
 }
 
+void XetTerms::prepare(const XetGrant& grant, const content::BlobRef& blob) {
+  if (deps_.store.can_store() && !is_local(blob.digest) && !find_pass(xet_file_key(grant)))
+    start_pass(grant, blob);
+}
+
 bool XetTerms::is_revoked(const XetGrant& grant) const {
   const std::string key = xet_file_key(grant);
   if (grant.home == deps_.store.holder_name()) return early_.is_revoked(key, grant.issued_ms);
@@ -81,6 +86,8 @@ bool XetTerms::is_revoked(const XetGrant& grant) const {
 content::Async<XetTerms::Term> XetTerms::get(HttpExchange* client, XetGrant grant,
                                              content::BlobRef blob, std::uint64_t term) {
   const std::string key = xet_file_key(grant);
+  const std::string repository = grant.route.typed_repository();
+  for (const auto& other : passes_) other.second->note_request(repository);
   const bool is_last = term + 1 == xet_term_count(grant.file.size);
   const auto needs_pass = [&] { return is_last && early_.has_marks(key); };
   Result<Term> result = MirrorError::unavailable;
@@ -94,7 +101,7 @@ content::Async<XetTerms::Term> XetTerms::get(HttpExchange* client, XetGrant gran
                         !client->client_gone() && !is_revoked(grant);
        ++attempt) {
     pass = find_pass(key);
-    if (!pass) pass = start_pass(key, blob);
+    if (!pass) pass = start_pass(grant, blob);
     result = co_await take_from(client, grant, pass, term);
   }
   if (result && is_last) settle(key, result->is_proven || !pass ? TermChain() : pass->chain());
@@ -178,7 +185,8 @@ XetTerms::Pass XetTerms::find_pass(const std::string& key) const {
   return found == passes_.end() || found->second->error() ? nullptr : found->second;
 }
 
-XetTerms::Pass XetTerms::start_pass(const std::string& key, const content::BlobRef& blob) {
+XetTerms::Pass XetTerms::start_pass(const XetGrant& grant, const content::BlobRef& blob) {
+  const std::string key = xet_file_key(grant);
   if (steady_now() - swept_at_ > FilePass::idle_max) {
     swept_at_ = steady_now();
     std::erase_if(passes_, [](const auto& entry) {
@@ -194,8 +202,10 @@ XetTerms::Pass XetTerms::start_pass(const std::string& key, const content::BlobR
     if (pass.is_proven()) settle(key, pass.chain());
     if (pass.is_wrong()) settle(key, {});
   };
-  Pass pass = passes_[key] = std::make_shared<FilePass>(
-      FilePass::Deps{deps_.store, deps_.workers, waits_, memory_share, on_end}, blob);
+  Pass pass = passes_[key] =
+      std::make_shared<FilePass>(FilePass::Deps{deps_.store, deps_.workers, waits_, memory_share,
+                                                on_end, grant.route.typed_repository()},
+                                 blob);
   pass->start(deps_.executor);
   return pass;
 }

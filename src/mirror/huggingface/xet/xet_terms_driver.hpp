@@ -45,6 +45,9 @@ class XetTerms {
   /// download.
   /// @param grant  for the file, but still with the token's time
   [[nodiscard]] content::Async<std::uint64_t> stamp_plan(XetGrant grant, std::uint64_t offset);
+  /// Begins to fetch a file whose terms will be asked for. Clients ask for a few at a time, each in
+  /// another order, whereas nodes share a download best if they all begin it together.
+  void prepare(const XetGrant& grant, const content::BlobRef& blob);
   [[nodiscard]] bool is_revoked(const XetGrant& grant) const;
   /// MirrorError::rejected: the file has had wrong bytes. @param client  the wait ends if it leaves
   [[nodiscard]] content::Async<Term> get(HttpExchange* client, XetGrant grant,
@@ -60,7 +63,7 @@ class XetTerms {
 
   /// Null unless there is one that may still serve.
   [[nodiscard]] Pass find_pass(const std::string& key) const;
-  [[nodiscard]] Pass start_pass(const std::string& key, const content::BlobRef& blob);
+  Pass start_pass(const XetGrant& grant, const content::BlobRef& blob);
   content::Async<Term> read_alone(HttpExchange* client, content::BlobRef blob, std::uint64_t term);
   content::Async<Term> take_from(HttpExchange* client, XetGrant grant, Pass pass,
                                  std::uint64_t term);

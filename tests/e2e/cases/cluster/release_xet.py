@@ -1,8 +1,12 @@
 """A release serves no xet, and has kept false hashes for the files of a "Xet V2" repository."""
 
+import os
+import time
+
 from harness.cases import case, expect, expect_copies, expect_equal
 from harness.clients import http_get
 from harness.hub_clients import HubClient, hashes_in, hashes_of, model_files
+from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.process import wait_for
@@ -72,6 +76,27 @@ def _(context):
     wait_for(uses_xet, 60, "the node has learned the ids")
     expect_by_xet(client_with_direct_listing(context, hub, new), hub, repo)
     expect_copies(hub.file_bytes() / repo.size(), "all clients")
+
+
+for outcome, is_outage in (("while a slow Hub tells the ids", False), ("in an outage, once it is pinned again", True)):
+    @case(f"all shards of a release's pin go by xet {outcome}")
+    def _(context, is_outage=is_outage):
+        needs_release((0, 3, 0), "stored listings")
+        old, new = builds()
+        hub = MockHub(context.scratch)
+        repo = hub.add("org/model", {"config.json": b"{}", **{f"{number}.bin": Lfs(os.urandom(MIB)) for number in range(6)}})
+        cluster = context.idle_cluster(hub, 1, hub.config())
+        node = old.start(context.scratch, cluster.nodes[0])
+        cluster.wait_joined()
+        client = client_with_direct_listing(context, hub, node)
+        old.must(node, "warm", "--pin", MODEL)
+        switch(context.scratch, cluster, new)
+        hub.filters.append(lambda request, proceed: time.sleep(0.5 * ("/tree/" in request.path)) or proceed(request))
+        if is_outage:
+            new.must(node, "warm", "--pin", MODEL)
+            hub.stop()
+            switch(context.scratch, cluster, new)
+        expect_by_xet(client, hub, repo)
 
 
 @case("a SHA-256 git repository works through both builds in turn")

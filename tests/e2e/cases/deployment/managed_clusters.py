@@ -27,7 +27,8 @@ def rendered(kind, values, *options):
 
 @case("the chart brings the quota that GKE requires for its priority class")
 def _(_context):
-    for values, count in (({}, 1), ({"priorityQuota": None}, 1), ({"priorityQuota": False}, 0), ({"priorityClassName": "mine"}, 0)):
+    for values, count in (({}, 1), ({"priorityQuota": None}, 1), ({"priorityQuota": False}, 0),
+                          ({"priorityClassName": "mine"}, 0)):
         quotas = rendered("ResourceQuota", values)
         expect_equal(["values: [system-node-critical]" in text for text in quotas], [True] * count, f"quotas with {values}")
 
@@ -64,7 +65,8 @@ def _(_context):
               "roles": {"arm": {"image": {"tag": "arm"}, "containerd": {"hostsDir": "/opt/hosts"}},
                         "bare": {"containerd": {"configure": False, "contentStore": ""}, "extraVolumeMounts": []}}}
     common, arm, bare = rendered("DaemonSet", values)
-    expect_equal([set(re.findall(r'image: "localhost/waggle(.{4})', text)) for text in (common, arm)], [{"@sha"}, {":arm"}], "images")
+    expect_equal([set(re.findall(r'image: "localhost/waggle(.{4})', text)) for text in (common, arm)],
+                 [{"@sha"}, {":arm"}], "images")
     expect("--hosts-dir=/opt/hosts" in arm and "/etc/containerd" not in arm and "containerd" not in bare, arm + bare)
     expect_equal([text.count("name: more") for text in (common, arm, bare)], [2, 2, 1], "volumes and mounts")
     expect_equal(["- /opt/hosts" in text for text in configurations(render(values)[1])], [False, True, False], "certs_dirs")
@@ -86,7 +88,8 @@ class NodeFiles:
         self.configure(f'[{CRI}.registry]\nconfig_path = "{self.hosts}"\n')
 
     def configure(self, text):
-        write(f"{self.etc}/config.toml", f'version = 2\nstate = "{self.etc}/state"\nimports = ["{self.etc}/conf.d/*.toml"]\n{text}')
+        write(f"{self.etc}/config.toml",
+              f'version = 2\nstate = "{self.etc}/state"\nimports = ["{self.etc}/conf.d/*.toml"]\n{text}')
 
     def apply(self, *words):
         done = subprocess.run(
@@ -109,6 +112,10 @@ def _(context):
         files.apply("--refresh")
         expect(files.has_waggle(registry), registry)
     expect_equal(files.apply("--refresh"), "", "a refresh with nothing to do")
+    hosts = pathlib.Path(files.hosts, "a.test/hosts.toml")
+    hosts.write_text('[host."https://first.test"]\n' + hosts.read_text())
+    files.apply("--refresh")
+    expect("first.test" in hosts.read_text().partition("127.0.0.1:9")[2], "waggle is not in front of a later mirror")
     os.rename(files.hosts, files.hosts + ".old")
     files.apply("--refresh")
     expect(files.has_waggle("_default"), "after all files were deleted")
@@ -117,8 +124,21 @@ def _(context):
 @case("a drop-in that costs containerd 1.x its config_path is named")
 def _(context):
     files = NodeFiles(context.scratch)
-    write(f"{files.etc}/conf.d/gpu.toml", f'version = 2\n[{CRI}.containerd.runtimes.gpu]\nruntime_type = "io.containerd.runc.v2"\n')
+    write(f"{files.etc}/conf.d/gpu.toml",
+          f'version = 2\n[{CRI}.containerd.runtimes.gpu]\nruntime_type = "io.containerd.runc.v2"\n')
     expect("conf.d/gpu.toml" in (said := files.apply()), said)
+
+
+@case("a directory that hides waggle's is a bypass, and an import that the pod cannot see is none")
+def _(context):
+    files = NodeFiles(context.scratch)
+    write(f"{files.etc}/first/_default/hosts.toml", '[host."https://site.test"]\n')
+    files.configure(f'[{CRI}.registry]\nconfig_path = "{files.etc}/first:{files.hosts}"\n')
+    files.apply()
+    expect("first/_default" in pathlib.Path(files.bypass_file).read_text().splitlines()[0], "the hiding directory")
+    write(f"{files.etc}/config.toml", f'version = 2\nstate = "{files.etc}/state"\nimports = ["/not/mounted.toml"]\n')
+    files.apply()
+    expect_equal(pathlib.Path(files.bypass_file).read_text().splitlines()[0], "1.0 ", "the cause for 1.x")
 
 
 @case("a broken hosts.toml does not fail the init container")
@@ -156,10 +176,12 @@ def _(context):
     api = "credentialprovider.kubelet.k8s.io/v1"
     response = {"kind": "CredentialProviderResponse", "apiVersion": api, "cacheKeyType": "Registry",
                 "auth": {"*.ecr.test": {"username": "%s", "password": "%s"}}}
-    write(f"{home}/bin/ecr", f"#!/bin/sh\ncat >>{home}/asked\nprintf '{json.dumps(response)}' \"$1\" \"$(cat $FILE)\"\n", 0o755)
+    write(f"{home}/bin/hung", "#!/bin/sh\nexec sleep 600 >&-\n", 0o755)
+    write(f"{home}/bin/ecr",
+          f"#!/bin/sh -x\ncat >>{home}/asked\nprintf '{json.dumps(response)}' \"$1\" \"$(cat $FILE)\"\n", 0o755)
     write(f"{home}/config.json", json.dumps({"kind": "CredentialProviderConfig", "providers": [
         {"name": name, "apiVersion": api, "matchImages": ["*.ecr.test"], "args": ["AWS"], "defaultCacheDuration": "12h",
-         "env": [{"name": "FILE", "value": f"{home}/password"}]} for name in ("missing", "ecr")]}, indent="\t"))
+         "env": [{"name": "FILE", "value": f"{home}/password"}]} for name in ("missing", "hung", "ecr")]}, indent="\t"))
     registry, auth = MockRegistry(context.scratch), BasicAuth({}, wrong_status=403)
     registry.filters.append(auth)
     [node] = context.cluster(registry, 1, {"upstream": {
@@ -175,4 +197,5 @@ def _(context):
     asked = [json.loads(line) for line in pathlib.Path(home, "asked").read_text().splitlines()]
     expect_equal({(request["kind"], request["apiVersion"], request["image"].partition("/")[0]) for request in asked},
                  {("CredentialProviderRequest", api, "a.ecr.test")}, "requests to the provider")
+    expect("bin/hung gave no answer" in node.log(), "the provider that hangs is named")
     expect("bin/missing" in node.log(), "the provider that is not installed is named")

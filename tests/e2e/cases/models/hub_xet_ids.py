@@ -101,6 +101,7 @@ for tag, field, weights_bytes in (("xet id", "xet_hash", 12 * MIB), ("pointer's 
         run(nodes[0], "warm", "--all", "--pin", MODEL)
         expect_snapshot(nodes[1].huggingface, repo)
         expect_copies(hub.file_bytes() / repo.size(), "warm on two nodes")
+        expect("nowhere" not in (said := run(nodes[0], "explain", MODEL).stdout), said)
         hub.stop()
         wait_until_served(nodes[1].huggingface, repo)
         expect_equal(hashes_in(run(nodes[1], "get", MODEL).stdout.strip()), hashes_of(repo), "the files of get in an outage")

@@ -98,6 +98,26 @@ def _(context):
     expect_equal(json_of(http_get(token_url(off.huggingface, repo.name)))["casUrl"], hub.xet, "the store")
 
 
+@case("with xet: false, a client that has kept xet ids still gets a pinned model in an outage")
+def _(context):
+    hub, repo, node = start(context, {"huggingface": {"xet": False}})
+    client = client_with_direct_listing(context, hub, node)
+    run(node, "warm", "--pin", "hf:org/model")
+    hub.stop()
+    expect_equal(http_get(token_url(node.huggingface, repo.name)).status, 200, "the token")
+    expect_by_xet(client, hub, repo)
+
+
+@case("with early_bytes: own, only cached files go by xet, because terms would wait for the whole download")
+def _(context):
+    hub, repo, node = start(context, {"transfer": {"early_bytes": "own"}})
+    client = HubClient(context.scratch, "2", node.huggingface)
+    client.expect_snapshots(repo)
+    expect(not client.used_xet(), "the first client used xet")
+    run(node, "warm", "hf:org/model")
+    expect_by_xet(HubClient(context.scratch, "2", node.huggingface), hub, repo)
+
+
 @case("small files stay on HTTP, and so does a client over TLS, because hf_xet rejects this certificate")
 def _(context):
     hub, repo, node = start(context)

@@ -6,7 +6,9 @@ import shutil
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background, snapshot_call
 from harness.image import MIB
+from harness.mock_hub import Response
 from harness.operations.commands import restart, run
+from harness.process import wait_for
 from harness.xet_client import XetSession
 
 from .xet import WEIGHTS, expect_by_xet, start
@@ -91,6 +93,27 @@ def _(context):
     run(node, "rm", "hf:org/model")
     hub.corrupt(file, MIB)
     expect_equal(terms[0].get().status, 404, "the first term")
+
+
+@case("an outage in a file's last bytes revokes no plan")
+def _(context):
+    hub, repo, node = start(context, size=32 * MIB + 5)
+    file = repo.files()[WEIGHTS]
+    hub.hold_beyond(32 * MIB)
+    terms = XetSession(node.huggingface, repo).terms(file)
+    terms[2].read()
+    wait_for(lambda: node.have_bytes(f"sha256:{file.sha256}") >= 32 * MIB, 60, "only the end is missing")
+    hub.stop()
+    expect_equal(terms[-1].get().status, 504, "the last term in the outage")
+    hub.start()
+    expect(terms[-1].read() == file.read(31 * MIB, MIB + 5), "the last term after it")
+
+
+@case("a refusal by the CDN is final, so that the client does not ask again for minutes")
+def _(context):
+    hub, repo, node = start(context)
+    hub.filters.append(lambda request, proceed: Response(403) if request.port == "cdn" else proceed(request))
+    expect_equal(XetSession(node.huggingface, repo).terms(repo.files()[WEIGHTS])[0].get().status, 404, "the first term")
 
 
 @case("damage in a node's own copy and in a peer's is repaired")

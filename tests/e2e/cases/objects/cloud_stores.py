@@ -10,13 +10,15 @@ import pathlib
 import signal
 import subprocess
 import sys
+import urllib.parse
 
 from harness.cases import case, expect, expect_copies, expect_equal
 from harness.datasets.cloud_stores import SECRET, Azurite, MockGcs
 from harness.image import MIB
+from harness.mock_registry import Response
 from harness.objects import BACKED, Store, idle_nodes, s3, tool, write_private
 from harness.operations.commands import run
-from harness.s3_client import error_code, path_of
+from harness.s3_client import error_code, path_of, texts
 
 ODD_NAMES = ["a b+c", "100%25", "ü/日本", "q?x=1&y#z", "<tag>'\"", "semi;colon=@,", "007"]
 
@@ -149,7 +151,8 @@ def _(context):
     good = {"account": "\ufeff" + json.dumps(account, indent=2).replace("\n", "\r\n"), "federated": json.dumps(federated),
             "user": json.dumps({**user, "refresh_token": SECRET})}
     expect_files_work(context, store, good, {"revoked": json.dumps({**user, "refresh_token": "withdrawn"})},
-                      ["withdrawn", "the.pod.token"], {"GOOGLE_APPLICATION_CREDENTIALS": f"{context.scratch.dir('keys')}/account"})
+                      ["withdrawn", "the.pod.token"],
+                      {"GOOGLE_APPLICATION_CREDENTIALS": f"{context.scratch.dir('keys')}/account"})
 
 
 @case("Azure takes a SAS in its usual forms, an account key, a service principal and workload identity")
@@ -159,15 +162,35 @@ def _(context):
     good = {"sas": sas + "\n", "quoted": f'\ufeff"?{sas}"\r\n', "url": f"{store.config['endpoint']}/{BACKED}?{sas}",
             "variable": f"# for waggle\nexport AZURE_STORAGE_SAS_TOKEN='{sas}'\n", "key": store.key,
             "connection": f"DefaultEndpointsProtocol=https;AccountName={store.account};AccountKey={store.key};",
+            "other-variable": f'SAS_TOKEN="{urllib.parse.unquote(sas)}"', "wrapped": f"{store.key[:76]}\n{store.key[76:]}\n",
+            "keys": json.dumps([{"keyName": "key1", "value": store.key}]),
+            "printed": json.dumps({"connectionString": f"AccountName={store.account};AccountKey={store.key}"}),
             "principal": json.dumps({"appId": "client", "password": SECRET, "tenant": "tenant"})}
     expect_files_work(context, store, good, {"changed": sas.replace("2099", "2098")}, [sas.partition("sig=")[2], store.key],
                       {"AZURE_TENANT_ID": "tenant", "AZURE_CLIENT_ID": "client",
                        "AZURE_FEDERATED_TOKEN_FILE": store.identity.token_file})
 
 
+@case("Azure: an outage between two pages is not the end of a listing, and a redirect's page does not show the SAS")
+def _(context):
+    store = Azurite(context.scratch)
+    for name in "123":
+        store.put(f"dir/{name}", b"content")
+    sas = write_private(f"{context.scratch.dir('keys')}/sas", store.sas())
+    [node] = start_readers(context, store, 1, backed={"credentials_file": sas, "stale_if_error": "1h"})
+    run(node, "warm", f"az://{BACKED}/dir/")
+    query = {"prefix": "dir/", "max-keys": 1}
+    [marker] = texts(s3(node).must("GET", path_of(BACKED), query).body, "NextMarker")
+    for status in (302, 308, 500):
+        store.filters = [lambda request, _, status=status: Response(status, {}, request.target.encode())]
+        answer = s3(node).request("GET", path_of(BACKED), {**query, "marker": marker})
+        expect(answer.status >= 500 and b"sig=" not in answer.body, f"after {status}: {answer}")
+
+
 LISTINGS = """
 import boto3, sys
-client = boto3.client("s3", "us-east-1", endpoint_url=sys.argv[1], aws_access_key_id=sys.argv[2], aws_secret_access_key=sys.argv[3])
+client = boto3.client("s3", "us-east-1", endpoint_url=sys.argv[1],
+                      aws_access_key_id=sys.argv[2], aws_secret_access_key=sys.argv[3])
 for call, after in (("list_objects", "Marker"), ("list_objects_v2", "StartAfter")):
     for options in ({}, {"Delimiter": "/"}, {"Prefix": "d/", "Delimiter": "/"}, {after: "d/b"}, {"Prefix": "none"}):
         pages = client.get_paginator(call).paginate(Bucket=sys.argv[4], PaginationConfig={"PageSize": 2}, **options)

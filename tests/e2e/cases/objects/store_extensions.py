@@ -106,6 +106,8 @@ def _(context):
     fixed = store.put("fixed", gzip.compress(b"text"), {"Content-Encoding": "gzip", "Cache-Control": "no-transform"})
     nodes = store.start_nodes(context, 2)
     run(nodes[0], "warm", f"s3://{BACKED}/data/")
+    run(nodes[0], "get", f"s3://{BACKED}/data/", "-o", f"{context.scratch.path}/data")
+    expect({key: pathlib.Path(context.scratch.path, key).read_bytes() for key in stored} == stored, "the files of get")
     for client in map(s3, nodes):
         for key, content in stored.items():
             part = client.get(BACKED, key, GZIP | byte_range(100, 50))

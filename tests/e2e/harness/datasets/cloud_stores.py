@@ -188,7 +188,8 @@ class Azurite(CloudStore):
     def sas(self):
         """A service SAS to read and list the container."""
         fields = {"sp": "rl", "se": "2099-01-01T00:00:00Z", "sv": "2020-12-06", "sr": "c"}
-        text = "\n".join([fields["sp"], "", fields["se"], f"/blob/{self.account}/{BACKED}", "", "", "", fields["sv"], "c", *[""] * 7])
+        text = "\n".join([fields["sp"], "", fields["se"], f"/blob/{self.account}/{BACKED}", "", "", "", fields["sv"], "c",
+                          *[""] * 7])
         signature = hmac.digest(base64.b64decode(self.key), text.encode(), "sha256")
         return urllib.parse.urlencode({**fields, "sig": base64.b64encode(signature)})
 

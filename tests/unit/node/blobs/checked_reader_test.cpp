@@ -93,7 +93,7 @@ TEST_SUITE("node/checked_reader") {
       auto wrong = bytes;
       wrong[at] ^= std::byte{1};
       const auto [got, error] = read_all(wrong, digest);
-      CHECK(error == mirror::MirrorError::unavailable);
+      CHECK(error == mirror::MirrorError::rejected);
       CHECK(got.size() == bytes.size() - limits::held_tail_bytes);
     }
   }
@@ -104,7 +104,7 @@ TEST_SUITE("node/checked_reader") {
     CHECK((read_all(bytes, digest, 0, true).first == bytes));
     bytes.back() ^= std::byte{1};
     const auto [got, error] = read_all(bytes, digest, 0, true);
-    CHECK(error == mirror::MirrorError::unavailable);
+    CHECK(error == mirror::MirrorError::rejected);
     CHECK(got.size() == bytes.size() - limits::held_tail_bytes);
   }
 

@@ -156,7 +156,7 @@ TEST_SUITE("node/content_driver") {
     server.digest = Digest::parse("sha512:" + std::string(128, 'a')).value();
     TestCluster cluster(1);
     const ReadOutcome outcome = read_blob(cluster, toy_blob(server));
-    CHECK(outcome.error == MirrorError::unavailable);
+    CHECK(outcome.error == MirrorError::rejected);
     CHECK(outcome.bytes.size() == 100'000 - limits::held_tail_bytes);
   }
 }
