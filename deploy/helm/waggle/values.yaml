@@ -124,7 +124,7 @@ priorityClassName: system-node-critical
 priorityQuota: true              # a ResourceQuota for a system- class, without which GKE creates no pod
 resources:
   requests: { cpu: 100m, memory: 256Mi }
-  limits: { memory: 1Gi }
+  limits: { memory: 1Gi }        # includes the page cache: add a model's size, and its first load needs no disk
 updateStrategy: { maxUnavailable: 10% }
 terminationGracePeriodSeconds: 300   # running downloads may use it; an idle pod ends at once
 podAnnotations: {}

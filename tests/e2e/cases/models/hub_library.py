@@ -34,7 +34,8 @@ def start(context, count=1, **config):
     return hub, *context.cluster(hub, count, {**hub.config(), **config}).nodes
 
 
-@for_versions(ALL_VERSIONS, "takes a model, a dataset and a space despite pages, a 429 and cut bodies, without the Hub's xet store")
+@for_versions(ALL_VERSIONS,
+              "takes a model, a dataset and a space despite pages, a 429 and cut bodies, without the Hub's xet store")
 def _(context, version):
     hub, node = start(context)
     repos = [hub.add("org/name", model_files(), type=kind) for kind in ("models", "datasets", "spaces")]
