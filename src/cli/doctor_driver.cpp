@@ -261,7 +261,8 @@ void check_registries(const std::string& config_file, bool is_daemon_running,
     out.push_back({"warn", "registries", files.problem,
                    "correct that file, then run `waggle registries apply` again"});
   } else if (is_current(files)) {
-    out.push_back({"ok", "registries", files.drop_in_path + " is up to date", ""});
+    out.push_back({"ok", "registries",
+                   files.drop_in_path + " is up to date" + other_ports_note(recorded), ""});
   } else {
     out.push_back({"warn", "registries",
                    files.drop_in_path + " hides newer settings in " + config_file,

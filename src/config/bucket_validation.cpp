@@ -104,6 +104,12 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
                 "a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, with a "
                 "letter or digit at both ends; set `bucket` if the store uses a different name");
   }
+  for (const char* secret : {"sig=", "AccountKey=", "PRIVATE KEY"}) {
+    if (bucket.credentials_file.find(secret) == std::string::npos) continue;
+    result.fail(bucket_key(name, "credentials_file"),
+                "has the secret itself; put it into a file, and give that file's path");
+    bucket.credentials_file.clear();  // later messages quote the path
+  }
   if (bucket.provider == "gcs" && bucket.endpoint.empty())
     bucket.endpoint = "https://storage.googleapis.com";
   if (bucket.provider == "azure") {

@@ -88,6 +88,7 @@ class KeyBinder {
     add("mirror.on_miss", choice(mirror.on_miss, {"fetch", "not_found"}));
     add("mirror.access", choice(mirror.access, {"open", "challenge"}));
     add("mirror.default_registry", text(mirror.default_registry));
+    add("mirror.login_registry", text(mirror.login_registry));
     add("mirror.tags", choice(mirror.tags, {"upstream", "peers", "off"}));
     add("mirror.first_byte", duration(mirror.first_byte));
     add("mirror.prefetch.chunk", size(mirror.prefetch_chunk));

@@ -116,6 +116,8 @@ struct Config {
     std::string on_miss = "fetch";
     std::string access = "open";
     std::string default_registry = "docker.io";
+    /// The only registry that gets logins with a plain user name; empty: each node finds out.
+    std::string login_registry;
     std::string tags = "upstream";
     Duration first_byte = std::chrono::seconds(8);
     std::uint64_t prefetch_chunk = limits::MiB;

@@ -91,6 +91,19 @@ void validate_default_registry(ConfigResult& result) {
   typed = *name;
 }
 
+void validate_login_registry(ConfigResult& result) {
+  std::string& typed = result.config.mirror.login_registry;
+  if (typed.empty()) return;
+  const auto name = mirror::normalize_registry_name(typed);
+  if (!name)
+    return result.fail("mirror.login_registry",
+                       in_quotes(typed) + " is not one host or host:port, such as nvcr.io");
+  typed = *name;
+  // As in REGISTRY/USER, the port may follow an underscore.
+  const std::size_t separator = typed.find_last_not_of("0123456789");
+  if (separator < typed.size() - 1 && typed[separator] == '_') typed[separator] = ':';
+}
+
 void validate_host_globs(ConfigResult& result, const char* key, std::vector<std::string>& globs) {
   for (std::string& glob : globs) {
     if (mirror::split_registry_scope(glob).path.empty()) {
@@ -130,6 +143,7 @@ void validate_registries(ConfigResult& result) {
   for (const auto& [name, registry] : result.config.upstream.registries)
     validate_registry(result, name, registry);
   validate_default_registry(result);
+  validate_login_registry(result);
   validate_allowed_hosts(result);
 }
 

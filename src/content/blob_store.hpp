@@ -43,6 +43,8 @@ struct ReadPolicy {
   bool can_fall_back = false;
   /// The client is containerd, which writes the blob to its own store.
   bool is_containerd = false;
+  /// The credential may expire during the download, and the client cannot bring a new one.
+  bool needs_one_request = false;
   /// Nobody waits for the bytes, so other reads go first.
   bool is_prefetch = false;
   /// The client is still reading an earlier part of the same object.

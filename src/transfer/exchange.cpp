@@ -323,6 +323,10 @@ void Exchange::expect_ranges(SwarmId swarm) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->expect_ranges();
 }
 
+void Exchange::use_one_request(SwarmId swarm) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->use_one_request();
+}
+
 void Exchange::set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_prefetch(reader, is_prefetch);
 }

@@ -405,6 +405,9 @@ class Exchange {
   void close_committed(TimePoint now, const SwarmTag& tag);
   /// A client reads the whole blob in ranges, so a response of the origin goes on between them.
   void expect_ranges(SwarmId swarm);
+  /// The origin may refuse later requests, so this node asks for all the rest at once. Before
+  /// add_reader().
+  void use_one_request(SwarmId swarm);
   /// Nobody waits for this reader, so its swarm gives way to those with other readers.
   void set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch);
   /// A request of ask_segment_request() is bringing the bytes [begin, end) of a provisional swarm,

@@ -16,7 +16,7 @@
 namespace waggle::cli {
 namespace {
 
-/// 25 s in all, enough for waggled to restart.
+/// 25 s in all, enough for waggled to restart, or for a store to stop throttling.
 constexpr unsigned connect_failures_max = 8;
 /// The mirror has already retried whatever made it answer 5xx or break a body.
 constexpr unsigned server_failures_max = 4;
@@ -122,6 +122,8 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request
       if (waited > rate_limit_wait_max) return error;
       progress_.say(fmt::format("the server limits the request rate; waiting {} s", pause.count()));
       if (!sleeps(pause)) return error;
+    } else if (head->status == 503 && error.message.starts_with("SlowDown")) {
+      if (!backs_off(connect_failures_max)) return error;
     } else if ((head->status != 503 && head->status != 504) || !backs_off(server_failures_max)) {
       return error;
     }

@@ -152,7 +152,8 @@ HostsChange plan_directory(const HostsTree& tree, const std::string& name,
     return put_in_front(tree, name, route_in_place(tree, *own, request.mirror_url), request);
   if (!tree.unseen_root.empty() && (source == nullptr || source->root != tree.own_root))
     return leave_out(tree, name, "skipped",
-                     "might hide " + tree.unseen_root + ", which is not mounted here");
+                     "might hide " + tree.unseen_root +
+                         ", which is not mounted here (Helm: containerd.otherCertsDirs)");
   if (source == nullptr) return put_in_front(tree, name, {}, request);
 
   const auto route = route_as_copy(tree, *source, name, request.mirror_url);

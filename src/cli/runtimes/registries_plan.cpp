@@ -244,6 +244,19 @@ bool is_current(const RegistriesFiles& files) {
   return request && files.problem.empty() && build_drop_in(files, *request).text == files.drop_in;
 }
 
+std::string other_ports_note(const DropInRequest& request) {
+  std::vector<std::string> hosts;
+  for (const auto& [registry, mirror] : request.registries) {
+    if (registry != "docker.io" && registry.find_first_of(":/") == std::string::npos)
+      hosts.push_back(registry);
+  }
+  if (hosts.empty()) return {};
+  return fmt::format(
+      "; if a pull from another port of {} fails with \"invalid reference format\", run `waggle "
+      "registries apply HOST:PORT`",
+      fmt::join(hosts, " or "));
+}
+
 std::optional<std::string> mirror_path(std::string_view name) {
   std::string host = mirror::to_lower(host_part(name));
   const auto rest = name.substr(host.size());

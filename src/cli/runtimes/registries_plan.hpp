@@ -63,6 +63,9 @@ struct DropIn {
 /// True if rebuilding the drop-in from the other files would not change it.
 [[nodiscard]] bool is_current(const RegistriesFiles& files);
 
+/// A clause about the entries that also capture their host's other ports; empty if there are none.
+[[nodiscard]] std::string other_ports_note(const DropInRequest& request);
+
 /// The path below waggle's address that stands for a registry or a namespace in one:
 /// "registry.test_5000/team" for "registry.test:5000/team". Nullopt if the name does not start with
 /// a registry or the result would not be a valid repository path.

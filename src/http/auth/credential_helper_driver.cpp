@@ -18,6 +18,7 @@
 #include <array>
 #include <climits>
 #include <csignal>
+#include <filesystem>
 #include <optional>
 #include <thread>
 
@@ -48,6 +49,15 @@ std::optional<pid_t> start(std::vector<std::string> command, std::vector<std::st
   ::posix_spawn_file_actions_adddup2(&actions, output.write.get(), STDOUT_FILENO);
   // A verbose program prints its password there.
   ::posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+  // Asio's sockets lack close-on-exec. An agent that the program leaves behind would hold the
+  // ports.
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc/self/fd", error), end; entry != end;
+       entry.increment(error)) {
+    unsigned long long descriptor = 0;
+    if (parse_decimal(entry->path().filename().native(), descriptor) && descriptor > STDERR_FILENO)
+      ::posix_spawn_file_actions_addclose(&actions, static_cast<int>(descriptor));
+  }
   const auto pointers_to = [](std::vector<std::string>& words) {
     std::vector<char*> pointers(words.size() + 1);
     std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });

@@ -49,6 +49,11 @@ LoginUse LoginOwners::use_at(const ClientLogin& login, const std::string& regist
     return is_guess ? LoginUse::withhold : LoginUse::send;
   if (const auto owner = kept_.last(name_of(login)))
     return owner->digest == sha256_of(as_bytes(asked)) ? LoginUse::send : LoginUse::withhold;
+  if (!sole_owner_.empty()) {
+    const bool is_foreign = has_docker_hub_token(login) && !is_docker_hub(asked);
+    return asked == canonical_registry(sole_owner_) && !is_foreign ? LoginUse::send
+                                                                   : LoginUse::withhold;
+  }
   // A name without its registry means Docker Hub, which refuses unknown names like private ones.
   // It therefore gets only its own tokens, and those go nowhere else.
   const bool is_misplaced = is_docker_hub(asked) != has_docker_hub_token(login);
@@ -60,6 +65,8 @@ LoginUse LoginOwners::use_at(const ClientLogin& login, const std::string& regist
 std::string_view LoginOwners::why_withheld(const ClientLogin& login) const {
   if (!login.registry.empty() || kept_.last(name_of(login)))
     return "it belongs to another registry";
+  if (!sole_owner_.empty() && !has_docker_hub_token(login))
+    return "a plain user name is only for mirror.login_registry";
   if (!kept_.has_room_for_logins())
     return "this node has reached its limit of logins that name no registry";
   if (has_docker_hub_token(login)) return "it is an access token of Docker Hub";

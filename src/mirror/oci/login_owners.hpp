@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace waggle::mirror {
 
@@ -40,7 +41,9 @@ enum class LoginUse : std::uint8_t {
 class LoginOwners {
  public:
   /// @param kept  must outlive the object
-  LoginOwners(content::SharedLookups& kept, const SecretKey& key) : kept_(kept), key_(key) {}
+  /// @param sole_owner  not empty: the registry of all plain logins that have no owner yet
+  LoginOwners(content::SharedLookups& kept, const SecretKey& key, std::string sole_owner = "")
+      : kept_(kept), key_(key), sole_owner_(std::move(sole_owner)) {}
 
   /// @param is_guess  the name may mean another registry
   [[nodiscard]] LoginUse use_at(const ClientLogin& login, const std::string& registry,
@@ -55,6 +58,7 @@ class LoginOwners {
 
   content::SharedLookups& kept_;
   SecretKey key_;
+  std::string sole_owner_;
 };
 
 }  // namespace waggle::mirror

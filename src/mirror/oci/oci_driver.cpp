@@ -376,6 +376,7 @@ class OciHandler::Answer final : private OciResponse {
     blob.tag = tag_;
     blob.is_approved = config_.access != nullptr;
     blob.policy.is_containerd = is_blob && client().kind() == ClientKind::containerd;
+    blob.policy.needs_one_request = is_blob && client().has_only_one_token();
     return send_content(std::move(blob), kind, client().reads_whole_blobs());
   }
 
@@ -605,7 +606,8 @@ OciHandler::OciHandler(content::BlobStore& store, Registries& registries,
       registries_(registries),
       config_(std::move(config)),
       tokens_(derived_key(config_.secret, "waggle mirror tokens")),
-      owners_(lookups, derived_key(config_.secret, "waggle login owners")) {}
+      owners_(lookups, derived_key(config_.secret, "waggle login owners"), config_.login_registry) {
+}
 
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)

@@ -32,6 +32,7 @@ struct OciConfig {
   SecretKey secret{};           ///< of this node alone, and the same after a restart
   /// Where the server listens; may be empty.
   std::function<std::vector<Endpoint>()> listeners{};
+  std::string login_registry{};  ///< `mirror.login_registry`
 };
 
 /// Handles GET and HEAD below /v2/. If the cluster cannot deliver, a client with a fallback gets a

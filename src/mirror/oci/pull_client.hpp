@@ -85,6 +85,12 @@ class PullClient {
   /// True for the clients that are built on Go's net/http, which reports a short body. containerd
   /// resumes after that error, but not after a reset.
   [[nodiscard]] bool checks_length() const;
+  /// True if the client neither renews its token nor resumes within a layer, as enroot with
+  /// http_proxy. This node has no password with which it could renew that token.
+  [[nodiscard]] bool has_only_one_token() const {
+    return !logs_in_at_mirror_ && !checks_length() && request_.has_authorization &&
+           !request_.has_password;
+  }
   /// True if the client's ranges are parts of a whole download, however short they are.
   [[nodiscard]] bool reads_whole_blobs() const {
     return kind() == ClientKind::containerd || kind() == ClientKind::ollama;

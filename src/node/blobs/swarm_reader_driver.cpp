@@ -37,6 +37,7 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     if (blob.policy.prefetches) exchange.mark_container(swarm_);
+    if (!range && blob.policy.needs_one_request) exchange.use_one_request(swarm_);
     if (range && !blob.policy.lazy && !is_segment_) exchange.expect_ranges(swarm_);
     if (is_segment_) {
       exchange.set_read_ahead(swarm_, transfer::ReadAhead::none);

@@ -446,8 +446,15 @@ bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
                           const cache::Newcomer& newcomer, std::uint64_t written_bytes) {
   if (!disk_.is_writable()) return false;
   const TimePoint now = newcomer.now;
+  // On a slow disk, segments that wait for their commit can take all the room of segments.
+  cache::Newcomer counted = newcomer;
+  if (newcomer.kind == cache::CopyKind::segment) {
+    for (const auto& [swarm, partial] : partials_) {
+      if (expected_kinds_.contains(partial.key.digest)) counted.other_open_bytes += partial.size;
+    }
+  }
   const auto plan = [&](std::uint64_t free_bytes) {
-    return eviction_.make_room(catalog_, bytes, free_bytes, keeper_test(now), spare, newcomer);
+    return eviction_.make_room(catalog_, bytes, free_bytes, keeper_test(now), spare, counted);
   };
   const std::uint64_t free = disk_free_bytes(written_bytes);
   // A download that meets a full disk bypasses the cache, but an upload fails.

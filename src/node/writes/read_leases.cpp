@@ -28,6 +28,7 @@ void ReadLeases::handle_grant(TimePoint now, const NodeId& from, const LeaseGran
   member.ignores_before = grant.token.sent;
   member.unanswered_since.reset();
   member.is_silent = false;
+  member.had_gap = member.had_gap || !grant.is_witness;
   const bool is_new = now >= member.leased_until || grant.head.writer != member.grant.head.writer;
   member.needs_all = member.needs_all || is_new || (grant.is_witness && !member.grant.is_witness);
   // The member may know of a writer that this node has not met yet.
@@ -116,6 +117,7 @@ ReadLeases::Summary ReadLeases::summary(TimePoint now) const {
     if (member.grant.is_active) ++summary.active_count;
     summary.until = std::min(summary.until, member.leased_until);
     summary.has_witness = summary.has_witness || member.grant.is_witness;
+    summary.has_steady_witness = summary.has_steady_witness || !member.had_gap;
     summary.misses_members = summary.misses_members || member.grant.misses_members;
   }
   return summary;

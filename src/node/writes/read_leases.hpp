@@ -31,6 +31,8 @@ class ReadLeases {
     // Whether any of the leased members had set this in the grant after which the node caught up.
     bool has_witness = false;
     bool misses_members = false;
+    /// A witness that did not start together with this node, and so has heard its last run.
+    bool has_steady_witness = false;
   };
 
   /// @param log, outbox  must outlive the object
@@ -69,6 +71,7 @@ class ReadLeases {
     std::optional<CatchUp> catch_up{};
     bool needs_all = true;  ///< the entries of all writers, and not only its own
     bool is_silent = false;
+    bool had_gap = false;
   };
 
   void ask(TimePoint now, const NodeId& id, Member& member);

@@ -46,8 +46,8 @@ WriteSync::WriteSync(Config config, TimePoint now, std::uint64_t unix_ms,
       leases_(log_, config_.writer, page_ids_max_ / 2, outbox_) {
   has_history_ = file && journal_.replay(*file, log_, freshness_, addresses_);
   if (file && !has_history_) freshness_.raise_floor(std::nullopt, freshness_.mark_time(now));
-  may_lack_entries_ =
-      has_history_ && addresses_.empty() && !config_.is_journal_reliable && !journal_.was_closed();
+  may_lack_entries_ = has_history_ && (addresses_.empty() || config_.has_rebooted) &&
+                      !config_.is_journal_reliable && !journal_.was_closed();
   for (const auto& [member, address] : addresses_) missing_[member] = now;
   freshness_.set_gap(freshness_.mark_time(now));
 }
@@ -265,7 +265,7 @@ void WriteSync::settle(TimePoint now) {
   const bool is_recovering = leases.pending_count > 0 || is_searching(now, leases);
   const bool has_asked_all = leases.silent_count == 0 && missing_.empty() && !leases.misses_members;
   if (!is_recovering && (leases.has_witness || has_asked_all)) {
-    if (std::exchange(may_lack_entries_, false) && !leases.has_witness)
+    if (std::exchange(may_lack_entries_, false) && !leases.has_steady_witness)
       append(now, std::array{content::attempt_of(content::Subject::everything)});
     freshness_.set_gap(std::nullopt);
     has_history_ = has_history_ || leases.leased_count > 0;

@@ -64,6 +64,8 @@ class WriteSync {
     std::size_t entries_max = WriteLog::usual_entries_max;
     /// False if a disk may have failed to take entries that the node acknowledged.
     bool is_journal_reliable = true;
+    /// True if the machine has started since the journal was last written.
+    bool has_rebooted = false;
   };
 
   /// @param file  the journal; nullopt if the node has never written one
@@ -142,7 +144,7 @@ class WriteSync {
   content::Coverage coverage_;
   bool is_active_ = false;
   bool has_rejoined_ = false;      ///< since resumed_at_
-  bool may_lack_entries_ = false;  ///< its last run was alone, and did not close the journal
+  bool may_lack_entries_ = false;  ///< of its last run, which no member may have either
   bool has_history_ = false;       ///< its log has been complete before, so it can be a witness
 };
 

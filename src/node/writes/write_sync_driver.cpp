@@ -7,16 +7,25 @@
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 
+#include <ctime>
 #include <random>
 #include <utility>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 namespace waggle::node {
 namespace {
 
 constexpr std::size_t write_journal_bytes_max = 128 * limits::MiB;
 constexpr Duration write_journal_wait_max = std::chrono::milliseconds(500);
+
+bool is_from_earlier_boot(const std::string& path) {
+  struct stat status {};
+  timespec uptime{};
+  return ::stat(path.c_str(), &status) == 0 && ::clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
+         std::cmp_less(status.st_mtime + uptime.tv_sec, unix_now_ms() / 1000);
+}
 
 std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor, Journal& journal) {
   const gossip::Gossip& gossip = distributor.gossip();
@@ -26,6 +35,7 @@ std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor, Journ
       make_writer_id(unix_now_ms(), std::uniform_int_distribution<std::uint64_t>()(random)),
       gossip.app_payload_bytes_max(), [&gossip] { return WriteMembers::of(gossip); }};
   config.is_journal_reliable = false;
+  config.has_rebooted = is_from_earlier_boot(journal.path());
   std::unique_ptr<WriteSync> sync;
   const auto open = [&](std::optional<ByteView> file) {
     sync = std::make_unique<WriteSync>(config, steady_now(), unix_now_ms(), file);

@@ -30,6 +30,8 @@ using CredentialKind = CredentialPlan::Kind;
 constexpr Duration credentials_read_period = std::chrono::seconds(1);
 /// A store also says 403 for what the key may not do, which no refresh cures.
 constexpr Duration forced_refresh_period = std::chrono::seconds(30);
+/// Downloads may be waiting for the source to return.
+constexpr Duration outage_retry_period = std::chrono::seconds(3);
 constexpr std::int64_t credentials_kept_seconds_max = 3600;
 constexpr std::uint64_t credentials_reply_bytes_max = 256 * limits::KiB;
 
@@ -125,9 +127,12 @@ std::optional<Result<Credentials>> CredentialSource::current() {
   return held();
 }
 
-void CredentialSource::note_refused(const Credentials& used) {
+void CredentialSource::note_refused(const Credentials& used, bool is_invalid) {
   const TimePoint now = steady_now();
-  if (!held_ || held_->credentials != used || now < next_forced_refresh_) return;
+  if (!held_ || held_->credentials != used) return;
+  const bool has_lapsed = is_invalid && was_accepted_;
+  if (now < next_forced_refresh_ && !has_lapsed) return;
+  was_accepted_ = false;
   if (is_fetched()) next_forced_refresh_ = now + forced_refresh_period;
   next_read_ = next_refresh_ = now;
   was_refused_ = true;
@@ -152,7 +157,9 @@ void CredentialSource::accept(CredentialsOrProblem fetched) {
   was_refused_ = false;
   if (auto* problem = std::get_if<std::string>(&fetched)) {
     note_problem(std::move(*problem));
-    next_refresh_ = steady_now() + backoff_.next_delay();
+    const Duration delay = backoff_.next_delay();
+    next_refresh_ =
+        steady_now() + (held_ && is_unavailable_ ? std::min(delay, outage_retry_period) : delay);
     return;
   }
   held_ = std::get<ExpiringCredentials>(std::move(fetched));
@@ -192,7 +199,10 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string metho
   Backoff backoff({.delay_min = std::chrono::milliseconds(100), .retries_max = 3});
   for (;;) {
     Reply reply = co_await ask_once(method, target);
-    const bool is_transient = is_transient_failure(reply.status, reply.body);
+    // Azure's metadata service answers so while it is being updated.
+    const bool is_updating = (reply.status == 404 || reply.status == 410) &&
+                             header_of(target.headers, "metadata") == "true";
+    const bool is_transient = is_updating || is_transient_failure(reply.status, reply.body);
     if (!is_transient || backoff.is_exhausted()) {
       is_unavailable_ = is_transient || (reply.error && !is_permanent(reply.error));
       co_return reply;

@@ -42,7 +42,11 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   /// Calls `waiter` when the running refresh ends. @pre current() has just returned nullopt
   void await_refresh(Waiter waiter) { waiters_.push_back(std::move(waiter)); }
   /// The store has refused `used`, so current() looks for newer ones.
-  void note_refused(const Credentials& used);
+  /// @param is_invalid  the refusal is not merely for a lack of permission
+  void note_refused(const Credentials& used, bool is_invalid);
+  void note_accepted(const Credentials& used) {
+    if (!was_accepted_ && held_ && held_->credentials == used) was_accepted_ = true;
+  }
   /// The next current() reads the source's files.
   void reread_file() { next_read_ = {}; }
   /// Ends a running refresh; `warn` and `authorities` are not called again.
@@ -98,6 +102,7 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   Backoff backoff_{BackoffPolicy{std::chrono::seconds(1), std::chrono::seconds(30)}};
   bool is_refreshing_ = false;
   bool was_refused_ = false;
+  bool was_accepted_ = false;  ///< since the last refusal that forced a refresh
   bool is_unavailable_ = false;
   bool is_stopped_ = false;
   std::vector<Waiter> waiters_;

@@ -34,6 +34,8 @@ constexpr std::uint64_t store_refusal_bytes_max = 256 * limits::KiB;
 constexpr std::int64_t store_skew_seconds_max = 240;  ///< below what any store tolerates
 constexpr Duration store_warning_period = std::chrono::minutes(10);
 constexpr std::size_t store_warnings_max = 64;
+constexpr const char* withheld_message =
+    "the backing store's message is withheld, because it quotes the credentials";
 
 /// Google Cloud Storage may send a gzip object without Content-Length.
 UpstreamHead with_stored_size(UpstreamHead head) {
@@ -98,15 +100,23 @@ class StoreClient::Attempts {
                             std::time(nullptr) + client.clock_offset_seconds_, client.is_virtual_};
       auto head = co_await self->send(&self->sent_, &self->request_, signing);
       if (!head) co_return head;
+      self->substitute_.reset();
+      std::string body;
+      if (head->status < 300 || head->status == 304) {
+        client.credentials_->note_accepted(signing.credentials);
+      } else {
+        static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
+        self->keep_error_page(*head, body, signing.credentials);
+      }
       const bool is_refusal = is_store_refusal(head->status);
       if (!is_refusal && head->status != 404) {
         if (!signing.is_virtual && head->status < 300) client.path_style_ = PathStyle::accepted;
         co_return head;
       }
-      std::string body;
-      if (is_refusal)
-        static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
-      const StoreRefusal refusal = read_store_refusal(head->status, head->headers, body);
+      if (!is_refusal) body.clear();
+      StoreRefusal refusal = read_store_refusal(head->status, head->headers, body);
+      if (quotes_credentials(refusal.error.message, signing.credentials))
+        refusal.error.message = withheld_message;
       if (!signing.is_virtual) {
         if (refusal.is_about_addressing) client.note_path_style_refused();
         const bool names_region = !refusal.region.empty() && refusal.region != signing.region;
@@ -125,14 +135,18 @@ class StoreClient::Attempts {
       }
       // The response to HEAD has no body that would tell an expired token from other faults.
       if (!is_cured && (refusal.is_about_credentials || body.empty())) {
-        client.credentials_->note_refused(signing.credentials);
+        client.credentials_->note_refused(
+            signing.credentials, head->status == 401 || refusal.error.code == "ExpiredToken");
         const auto newer = co_await self->credentials();
         is_cured = newer && *newer != signing.credentials;
         // The refusal is not final if newer credentials are merely late.
         const CredentialSource& source = *client.credentials_;
         if (!is_cured && source.is_unavailable() &&
-            (source.has_expired() || refusal.error.code != "AccessDenied"))
-          co_return MirrorError::unavailable;
+            (source.has_expired() || refusal.error.code != "AccessDenied")) {
+          head->status = 503;  // a running download then waits, as for a store that is overloaded
+          self->substitute(*head, client.failure(MirrorError::unavailable));
+          co_return head;
+        }
       }
       if (is_cured && self->may_repeat(attempt)) continue;
       client.warn_refused(self->request_, refusal, signing.credentials != Credentials());
@@ -232,6 +246,14 @@ class StoreClient::Attempts {
     substitute(head, error);
   }
 
+  void keep_error_page(UpstreamHead& head, const std::string& page,
+                       const Credentials& credentials) {
+    if (quotes_credentials(page, credentials))
+      return substitute(head, {head.status, root_text(page, "Code"), withheld_message});
+    substitute_ = page;
+    if (request_.method != "HEAD") head.content_length = page.size();
+  }
+
   void substitute(UpstreamHead& head, const Error& error) {
     substitute_.emplace();
     if (request_.method == "HEAD") return;
@@ -247,7 +269,7 @@ class StoreClient::Attempts {
   StoreRequest request_;
   std::unique_ptr<UpstreamRequest> sent_;
   std::unique_ptr<UpstreamRequest> probe_;
-  std::optional<std::string> substitute_;  ///< the unread rest of the body of a refusal
+  std::optional<std::string> substitute_;  ///< the unread rest of the body of an error
   std::function<void()> cancel_wait_;
   bool is_canceled_ = false;
 };

@@ -307,6 +307,15 @@ std::string root_text(std::string_view xml, const char* name) {
   return document.document_element().child_value(name);
 }
 
+bool quotes_credentials(std::string_view page, const Credentials& credentials) {
+  const auto has_start = [page](std::string_view token) {
+    constexpr std::size_t telling_bytes = 16;  // the quotation may be shortened
+    return !token.empty() && page.find(token.substr(0, telling_bytes)) != std::string_view::npos;
+  };
+  return has_start(credentials.bearer_token) || has_start(credentials.session_token) ||
+         (!credentials.sas.empty() && (has_start("sig=") || has_start("sig%3")));
+}
+
 bool is_store_refusal(unsigned status) {
   return status == 301 || status == 307 || status == 400 || status == 401 || status == 403;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "objects/s3/s3_request.hpp"
+#include "objects/s3/signer.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -68,6 +69,8 @@ struct StoreRefusal {
   bool is_about_addressing = false;   ///< the store takes only virtual-hosted requests
   std::string region;                 ///< that the store names for the bucket, or empty
 };
+/// True if an error page shows a token or a SAS, as that of a gateway which quotes the request.
+[[nodiscard]] bool quotes_credentials(std::string_view page, const Credentials& credentials);
 [[nodiscard]] bool is_store_refusal(unsigned status);
 /// @param body  empty for HEAD
 [[nodiscard]] StoreRefusal read_store_refusal(unsigned status, const Fields& headers,

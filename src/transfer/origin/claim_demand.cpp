@@ -56,6 +56,8 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   const bool is_small = blob_.layout().chunk_count() == 1;
   if (!held_.has_want() && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
+  // This node would decline the grant, but learns from it that no other node is fetching.
+  if (upstream_.has_given_up() && held_.awaits_grant()) extents = 1;
   const bool is_finished_segment = blob_.is_provisional() && blob_.size() && blob_.have().all();
   WantState state{.upstream_bytes = origins_.bytes(blob_.server()),
                   .demand = extents,

@@ -119,7 +119,9 @@ bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   }
   if (fetch->kind != FetchKind::bypass && !has_others) held_.release_idle(now);
   if (fetch->kind == FetchKind::whole) held_.release_whole(now);
-  if (end.kind == Kind::unauthorized || end.kind == Kind::gave_up) {
+  if (end.kind == Kind::gave_up) {
+    upstream_.mark_given_up();
+  } else if (end.kind == Kind::unauthorized) {
     upstream_.mark_unauthorized();  // the swarm fails once a reader depends on the origin
   } else if (end.kind == Kind::not_found) {
     upstream_.mark_not_found();

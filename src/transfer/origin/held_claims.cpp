@@ -56,6 +56,7 @@ void HeldClaims::want(TimePoint now, const WantState& state) {
       state.upstream_bytes / limits::extent_bytes == want_->upstream_bytes / limits::extent_bytes;
   if (!std::exchange(is_want_stale_, false) && is_unchanged) return;
   want_ = state;
+  if (state.demand > 0) awaits_grant_ = true;
   claims_.want(now, key_, state);
 }
 

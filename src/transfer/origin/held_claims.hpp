@@ -34,6 +34,8 @@ class HeldClaims {
   /// The tag under which the swarm claims: the blob's own, or a separate one during recovery.
   [[nodiscard]] const SwarmTag& tag() const { return tag_; }
   [[nodiscard]] bool has_want() const { return want_.has_value(); }
+  /// True from a demand until the next grant. If that lasts, other nodes hold the claims.
+  [[nodiscard]] bool awaits_grant() const { return awaits_grant_; }
   /// Granted, and neither done nor given back.
   [[nodiscard]] const std::set<ExtentIndex>& owned() const { return owned_; }
   /// These, and extents that the node fetches without a claim.
@@ -55,6 +57,7 @@ class HeldClaims {
   void note_grant(ExtentIndex extent, std::uint32_t attempt) {
     attempts_[extent] = attempt;
     is_want_stale_ = true;
+    awaits_grant_ = false;
   }
   void own(ExtentIndex extent) {
     owned_.insert(extent);
@@ -127,6 +130,7 @@ class HeldClaims {
   bool owns_whole_ = false;
   std::optional<WantState> want_;  ///< as last sent
   bool is_want_stale_ = false;
+  bool awaits_grant_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -41,10 +41,10 @@ bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) co
 }
 
 void OriginRequests::choose_streaming(TimePoint now) {
-  if (is_one_request_quicker_ || (uses_leases() && !blob_.size())) return;
+  if (uses_one_request_ || (uses_leases() && !blob_.size())) return;
   has_quota_ = window_->has_quota(now);
-  is_one_request_quicker_ = blob_.size() && !uses_leases() && !blob_.is_provisional() &&
-                            window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes());
+  uses_one_request_ = blob_.size() && !uses_leases() && !blob_.is_provisional() &&
+                      window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes());
 }
 
 void OriginRequests::set_starving(bool is_starving) {

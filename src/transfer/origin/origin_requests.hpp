@@ -58,7 +58,9 @@ class OriginRequests {
   }
   /// Turns to one long request for the rest of the blob, if requests cost more than they gain.
   void choose_streaming(TimePoint now);
-  [[nodiscard]] bool is_streaming() const { return has_quota_ || is_one_request_quicker_; }
+  /// See Exchange::use_one_request.
+  void use_one_request() { uses_one_request_ = true; }
+  [[nodiscard]] bool is_streaming() const { return has_quota_ || uses_one_request_; }
   [[nodiscard]] const SlicePace& pace() const { return pace_; }
   /// The most chunks that one request leases for readers of slices.
   [[nodiscard]] std::uint32_t shared_chunks() const;
@@ -163,7 +165,7 @@ class OriginRequests {
   bool had_lazy_reader_ = false;
   bool is_slicing_ = false;
   bool has_quota_ = false;  ///< as of choose_streaming()
-  bool is_one_request_quicker_ = false;
+  bool uses_one_request_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -40,7 +40,7 @@ void UpstreamStatus::failed(TimePoint now, std::optional<Duration> retry_after) 
 }
 
 void UpstreamStatus::forget_denials() {
-  is_unauthorized_ = false;
+  is_unauthorized_ = has_given_up_ = false;
   is_not_found_ = is_forbidden();
 }
 

@@ -26,6 +26,8 @@ class UpstreamStatus {
   /// fail together count once.
   void failed(TimePoint now, std::optional<Duration> retry_after);
   void mark_unauthorized() { is_unauthorized_ = true; }
+  /// Counts as a refusal, but the fault may lie only in this node's route.
+  void mark_given_up() { is_unauthorized_ = has_given_up_ = true; }
   void mark_not_found() { is_not_found_ = true; }
   /// Waits as long as the origin asks, without counting a failure.
   void pause(TimePoint now, Duration time) { paused_until_ = std::max(paused_until_, now + time); }
@@ -42,6 +44,7 @@ class UpstreamStatus {
   void forget_denials();
 
   [[nodiscard]] bool is_unauthorized() const { return is_unauthorized_; }
+  [[nodiscard]] bool has_given_up() const { return has_given_up_; }
   /// Also true if the configuration forbids origin requests.
   [[nodiscard]] bool is_not_found() const { return is_not_found_; }
   [[nodiscard]] bool is_denied() const { return is_unauthorized_ || is_not_found_; }
@@ -77,6 +80,7 @@ class UpstreamStatus {
   bool is_not_found_;
   bool is_queued_ = false;
   bool is_unauthorized_ = false;
+  bool has_given_up_ = false;
   bool lacks_ranges_ = false;
   bool has_answered_ = false;
   bool is_logged_in_ = false;

@@ -9,14 +9,16 @@ namespace waggle::transfer {
 
 FailureDetector::FailureDetector(const BlobState& blob, const ReaderSet& readers,
                                  const CandidateSet& candidates, const PeerSet& peers,
-                                 const FetchTable& fetches, const UpstreamStatus& upstream,
-                                 const ChunkAssembler& assembler, const TransferProgress& progress,
-                                 OriginLedger& origins, const SwarmTuning::GiveUp& tuning)
+                                 const FetchTable& fetches, const HeldClaims& claims,
+                                 const UpstreamStatus& upstream, const ChunkAssembler& assembler,
+                                 const TransferProgress& progress, OriginLedger& origins,
+                                 const SwarmTuning::GiveUp& tuning)
     : blob_(blob),
       readers_(readers),
       candidates_(candidates),
       peers_(peers),
       fetches_(fetches),
+      claims_(claims),
       upstream_(upstream),
       assembler_(assembler),
       progress_(progress),
@@ -31,8 +33,11 @@ std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
   const bool is_paused_long = upstream_.paused_until() - now >= tuning_.after;
   const bool is_down = upstream_.failures() > 0 && origins_.was_down(now, origin, progress_.last());
   const bool is_origin_closed = upstream_.is_denied() || is_paused_long || is_down;
-  if (silence <
-      (is_origin_closed && !has_other_source() ? tuning_.without_source_after : tuning_.after))
+  // A grant also comes when the other node's response begins, just before its first chunk.
+  if (is_claimed_elsewhere()) hopeful_until_ = now + tuning_.without_source_after;
+  if (silence < (is_origin_closed && now >= hopeful_until_ && !has_other_source()
+                     ? tuning_.without_source_after
+                     : tuning_.after))
     return std::nullopt;
   if (upstream_.is_unauthorized()) return SwarmError::unauthorized;
   if (upstream_.is_not_found()) return SwarmError::not_found;
@@ -51,6 +56,11 @@ bool FailureDetector::is_locked_out() const {
   });
 }
 
+bool FailureDetector::is_claimed_elsewhere() const {
+  const bool may_be_own_fault = !upstream_.is_denied() || upstream_.has_given_up();
+  return may_be_own_fault && claims_.awaits_grant() && !candidates_.all().empty();
+}
+
 bool FailureDetector::has_other_source() const {
   const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
     return !candidates_.find(node)->dead_end;
@@ -59,6 +69,7 @@ bool FailureDetector::has_other_source() const {
   if (has_holder || candidates_.had_followers() || candidates_.is_following() ||
       fetches_.is_fetching())
     return true;
+  if (is_claimed_elsewhere()) return true;
   if (!readers_.are_sparse() || !blob_.is_file_open()) return do_peers_offer();
   // Other readers of ranges have chunks too, but seldom the same ones.
   return !assembler_.downloads().empty() ||

@@ -4,6 +4,7 @@
 
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
+#include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_ledger.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
@@ -21,9 +22,10 @@ namespace waggle::transfer {
 class FailureDetector {
  public:
   FailureDetector(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                  const PeerSet& peers, const FetchTable& fetches, const UpstreamStatus& upstream,
-                  const ChunkAssembler& assembler, const TransferProgress& progress,
-                  OriginLedger& origins, const SwarmTuning::GiveUp& tuning);
+                  const PeerSet& peers, const FetchTable& fetches, const HeldClaims& claims,
+                  const UpstreamStatus& upstream, const ChunkAssembler& assembler,
+                  const TransferProgress& progress, OriginLedger& origins,
+                  const SwarmTuning::GiveUp& tuning);
 
   /// The error with which the swarm fails for lack of progress, if it does; due at every tick. Also
   /// tells other swarms when the origin seems to be down.
@@ -42,6 +44,8 @@ class FailureDetector {
   }
 
  private:
+  /// True if another node, which may have a route to the origin, seems to hold the claims.
+  [[nodiscard]] bool is_claimed_elsewhere() const;
   /// True if waiting may bring bytes although no new origin request can be made.
   [[nodiscard]] bool has_other_source() const;
 
@@ -50,11 +54,13 @@ class FailureDetector {
   const CandidateSet& candidates_;
   const PeerSet& peers_;
   const FetchTable& fetches_;
+  const HeldClaims& claims_;
   const UpstreamStatus& upstream_;
   const ChunkAssembler& assembler_;
   const TransferProgress& progress_;
   OriginLedger& origins_;
   const SwarmTuning::GiveUp& tuning_;
+  TimePoint hopeful_until_{};
 };
 
 }  // namespace waggle::transfer

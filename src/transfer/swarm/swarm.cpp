@@ -103,8 +103,8 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   if (blob().is_provisional() && removed->is_ahead && !control_.segment.is_worth_finishing())
     return close(now);
   // If another node took the claims over, what is in flight here would be sent twice.
-  if (expects_ranges_ && reader != prefetch_reader && !removed->lazy && blob().size() &&
-      !origin_.requests.responses().open().empty()) {
+  if ((expects_ranges_ || is_response_shared()) && reader != prefetch_reader && !removed->lazy &&
+      blob().size() && !origin_.requests.responses().open().empty()) {
     next_range_by_ = now + tuning_.range_gap_max;
     return state_.readers.add(now, prefetch_reader, 0, false, 0);
   }
@@ -454,6 +454,7 @@ void Swarm::settle(TimePoint now) {
 }
 
 void Swarm::advance(TimePoint now) {
+  if (next_range_by_ && is_response_shared()) next_range_by_ = now + tuning_.range_gap_max;
   if (next_range_by_ && (now >= *next_range_by_ || origin_.requests.responses().open().empty())) {
     next_range_by_.reset();
     remove_reader(now, prefetch_reader);

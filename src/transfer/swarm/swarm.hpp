@@ -40,6 +40,10 @@ class Swarm {
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void expect_ranges() { expects_ranges_ = true; }
+  void use_one_request() {
+    needs_one_request_ = true;
+    origin_.requests.use_one_request();
+  }
   void retry_upstream(TimePoint now);
   /// Ends the swarm and keeps its partial file for a resume.
   void close(TimePoint now) { control_.lifecycle.close(now, false); }
@@ -129,6 +133,10 @@ class Swarm {
   void update_prefetch(TimePoint now);
   void advance(TimePoint now);
   [[nodiscard]] Duration linger() const;
+  /// True if other nodes, whose tokens may have expired too, depend on this node's response.
+  [[nodiscard]] bool is_response_shared() const {
+    return needs_one_request_ && relay_.sources.wanter_count() > 0;
+  }
   void start_transfers(TimePoint now);
   /// Turns to other zones if the sources within reach have failed. Returns true if it does.
   bool widen_reach(TimePoint now);
@@ -152,6 +160,7 @@ class Swarm {
   std::optional<TimePoint> prefetch_at_;  ///< when a waiting prefetch is considered again
   /// Until then prefetch_reader stands in for a client that is between two ranges.
   std::optional<TimePoint> next_range_by_;
+  bool needs_one_request_ = false;
   bool expects_ranges_ = false;
   StateLayer state_;
   ProofLayer proof_;

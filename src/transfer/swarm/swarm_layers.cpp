@@ -126,7 +126,7 @@ ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLay
              origin.publisher, pull.haves, supervisor, proofs, context.out),
       fetch_handler(state.blob, state.work, state.fetches, state.upstream, state.held,
                     state.progress, origin.requests, origin.probe, lifecycle, intake),
-      failures(state.blob, state.readers, state.candidates, state.peers, state.fetches,
+      failures(state.blob, state.readers, state.candidates, state.peers, state.fetches, state.held,
                state.upstream, state.assembler, state.progress, context.origins,
                context.node.tuning().give_up) {}
 

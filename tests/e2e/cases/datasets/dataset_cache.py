@@ -10,9 +10,10 @@ from harness.datasets.reader import address_of, expect_found, read_objects, read
 from harness.datasets.synthetic import Dataset, SyntheticStore
 from harness.image import MIB
 from harness.mock_pulls import mock_with_image
-from harness.objects import BACKED, start_nodes, wait_cached
+from harness.objects import BACKED, idle_nodes, start_nodes, wait_cached
 from harness.operations.commands import run
 from harness.process import wait_for
+from harness.sync_gate import SyncGate
 
 MANY = Dataset(20_000, KIB)
 FEW = Dataset(400, KIB)
@@ -141,6 +142,25 @@ def _(context):
         read_objects(store, node, dataset, workers=2)
         http_pull(node.mirror, image)
         expect_equal(registry.blob_bytes() - before, 0, f"image bytes fetched again after objects of {dataset.size} bytes")
+
+
+@case("segments that wait for a slow disk do not evict an image")
+def _(context):
+    dataset = Dataset(16, MIB)
+    store = SyntheticStore(context.scratch, dataset)
+    registry, image = mock_with_image(context, 2 * MIB)
+    node = idle_nodes(context, 1, config=merged(store.config(), {
+        "cache": {"max_bytes": 12 * MIB},
+        "upstream": {"registries": {"registry.test": {"endpoint": registry.endpoint}}}})).nodes[0]
+    gate = SyncGate(node)
+    http_pull(node.start(gate.environment).wait_ready().mirror, image)
+    wait_cached(node, sum(blob.size for blob in image.blobs))
+    before = registry.blob_bytes()
+    with gate.closed("/midstates/"):
+        read_objects(store, node, dataset, workers=2)
+        gate.wait_reached()
+    http_pull(node.mirror, image)
+    expect_equal(registry.blob_bytes() - before, 0, "image bytes fetched again")
 
 
 @long_case("small objects from a peer keep to its max_upload, and to the reader's max_download")

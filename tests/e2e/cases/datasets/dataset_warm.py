@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import case, expect, expect_copies, expect_equal, long_case
 from harness.cluster import merged
 from harness.datasets.meter import KIB, Meter, data_files, restart_in_order
 from harness.datasets.reader import read_objects
@@ -30,7 +30,7 @@ def _(context):
     store, cluster = site(context, 2)
     read_objects(store, cluster.nodes[0], SET, range(100))
     run(cluster.nodes[0], "warm", "--all", NAME)
-    expect_equal(store.counts()["object_bytes"], SET.count * SET.size, "bytes from the store")
+    expect_copies(store.counts()["object_bytes"] / (SET.count * SET.size), "the warm", copies_max=1)
     for node in cluster.nodes:
         node.kill9()  # what the command has acknowledged must survive a crash
     restart(cluster.nodes)
@@ -41,6 +41,21 @@ def _(context):
         read_objects(store, node, SET)
         expect_equal(node.source_bytes()["peer"], 0, "bytes from the other node")
     expect_equal(store.counts() - before, {}, "what reached the store")
+
+
+@case("after a power failure of all nodes, a write that no journal has kept is seen")
+def _(context):
+    store = Store(context.scratch)
+    nodes = start_nodes(context, 2, store, {"objects": {"buckets": {BACKED: {"revalidate": "never"}}}}).nodes
+    s3(nodes[0]).put(BACKED, "k", b"old")
+    run(nodes[0], "warm", "--all", f"s3://{BACKED}/k")
+    for node in nodes:
+        node.kill9()
+        os.utime(pathlib.Path(node.config["node"]["data_dir"], "writes"), (1, 1))  # before this boot
+    store.put("k", b"new")
+    restart(nodes)
+    for node in nodes:
+        expect_equal(s3(node).read(BACKED, "k"), b"new", f"the object on {node.name}")
 
 
 @case("rm of a warmed prefix, or of a part of it, spares the other objects in its packs")

@@ -178,7 +178,8 @@ def _(context):
                 "auth": {"*.ecr.test": {"username": "%s", "password": "%s"}}}
     write(f"{home}/bin/hung", "#!/bin/sh\nexec sleep 600 >&-\n", 0o755)
     write(f"{home}/bin/ecr",
-          f"#!/bin/sh -x\ncat >>{home}/asked\nprintf '{json.dumps(response)}' \"$1\" \"$(cat $FILE)\"\n", 0o755)
+          f"#!/bin/sh -x\ncat >>{home}/asked\nls -l /proc/self/fd >{home}/open\n"
+          f"printf '{json.dumps(response)}' \"$1\" \"$(cat $FILE)\"\n", 0o755)
     write(f"{home}/config.json", json.dumps({"kind": "CredentialProviderConfig", "providers": [
         {"name": name, "apiVersion": api, "matchImages": ["*.ecr.test"], "args": ["AWS"], "defaultCacheDuration": "12h",
          "env": [{"name": "FILE", "value": f"{home}/password"}]} for name in ("missing", "hung", "ecr")]}, indent="\t"))
@@ -197,5 +198,6 @@ def _(context):
     asked = [json.loads(line) for line in pathlib.Path(home, "asked").read_text().splitlines()]
     expect_equal({(request["kind"], request["apiVersion"], request["image"].partition("/")[0]) for request in asked},
                  {("CredentialProviderRequest", api, "a.ecr.test")}, "requests to the provider")
+    expect("socket:" not in pathlib.Path(home, "open").read_text(), "the provider has inherited sockets")
     expect("bin/hung gave no answer" in node.log(), "the provider that hangs is named")
     expect("bin/missing" in node.log(), "the provider that is not installed is named")

@@ -156,6 +156,7 @@ def _(context):
     expect(snapshot(host.etc) == before and level() == [], "nothing is written")
     host.waggle("apply", "a.test")
     expect_equal(level(), ["ok"], "doctor after apply")
+    expect("another port of a.test" in (said := host.node.waggle("doctor", "--registries-config", host.config).stdout), said)
     write(host.config, '[[registry]]\nlocation = "a.test"\nblocked = true\n')
     expect_equal(level(), ["warn"], "doctor after an edit")
     expect_equal(host.waggle("apply"), {"a.test": "skipped"}, "apply after the edit")

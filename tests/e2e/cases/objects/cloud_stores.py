@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import dataclasses
+import html
 import http.client
 import json
 import os
@@ -10,6 +11,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 import urllib.parse
 
 from harness.cases import case, expect, expect_copies, expect_equal
@@ -53,7 +55,26 @@ def memory_of(node):
                 yield os.pread(memory.fileno(), end - first, first)
 
 
+def quoting(status, text):
+    return Response(status, {}, f"<Error><Code>Odd</Code><Message>{html.escape(text)}</Message></Error>".encode())
+
+
 def add_cases(name, kind):
+    @case(f"{name}: each revoked token is replaced, get outlasts throttling, and no error page shows a token")
+    def _(context):
+        store = kind(context.scratch)
+        [node] = start_readers(context, store, 1, backed={"instance_role": True})
+        for key in "abc":
+            store.identity.valid.clear()
+            expect_equal(store.put(f"dir/{key}", b"content"), s3(node).read(BACKED, f"dir/{key}"), "the object")
+        ends = time.monotonic() + 5
+        store.filters = [lambda request, proceed: store.throttled if time.monotonic() < ends else proceed(request)]
+        run(node, "get", f"{store.scheme}://{BACKED}/dir/", "-o", f"{node.home}/got")
+        for status in (400, 404, 409, 502):
+            store.filters = [lambda request, _, status=status: quoting(status, request.headers["authorization"])]
+            for answer in (s3(node).get(BACKED, f"key{status}"), s3(node).request("GET", path_of(BACKED), {"prefix": status})):
+                expect(answer.status >= 400 and b"Bearer" not in answer.body, f"after {status}: {answer}")
+
     @case(f"{name}: three nodes mount a folder with one copy, and each token stays with its node")
     def _(context):
         store = kind(context.scratch)
@@ -181,6 +202,8 @@ def _(context):
     run(node, "warm", f"az://{BACKED}/dir/")
     query = {"prefix": "dir/", "max-keys": 1}
     [marker] = texts(s3(node).must("GET", path_of(BACKED), query).body, "NextMarker")
+    store.filters = [lambda request, _: quoting(400, request.target)]
+    expect(b"sig=" not in (said := s3(node).get(BACKED, "other").body), said)
     for status in (302, 308, 500):
         store.filters = [lambda request, _, status=status: Response(status, {}, request.target.encode())]
         answer = s3(node).request("GET", path_of(BACKED), {**query, "marker": marker})

@@ -143,6 +143,24 @@ def _(context):
     world.expect_no_stray_credential()
 
 
+@case("with mirror.login_registry, no other registry sees a plain login, even before its first use")
+def _(context):
+    world = World(context.scratch)
+    client = Skopeo(world, Way.PREFIXED)
+    node = world.node()
+    node.stop()
+    node.change_config({"mirror": {"login_registry": f"https://{world.corp.name}/"}})
+    node.start().wait_ready()
+    client.log_in(world.corp)
+    message = client.refusal(world.basic, PRIVATE)
+    world.expect_no_stray_credential()
+    expect("mirror.login_registry" in message, message)
+    client.pull_through_node(world.corp, PRIVATE)
+    client.log_in(world.basic, world.basic.bound_login)
+    client.pull_through_node(world.basic, PRIVATE)
+    world.expect_no_stray_credential()
+
+
 @case("Apptainer's login stays with one host of a domain, and reaches a second one that the user name names")
 def _(context):
     world = World(context.scratch)
