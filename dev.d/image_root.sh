@@ -9,7 +9,7 @@ mkdir -p "$out" .deps/image
 out=$(realpath "$out") top=$PWD
 # What `kubectl exec` and the chart's own steps use of busybox.
 applets='sh cat chmod date df du echo env find grep head id ip kill ls mkdir mv nc nslookup nsenter ps rm rmdir sed sleep
-  sort stat tail test touch uniq vi wc wget'
+  sort stat tail test timeout touch tr uniq vi wc wget'
 . dev.d/build.sh
 umask 022
 use_release_toolchain "$arch"

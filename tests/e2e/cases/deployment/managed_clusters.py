@@ -151,9 +151,10 @@ def _(context):
 @case("one node's bypass shows in its metric and fails the chart's test, until it is repaired")
 def _(context):
     files = NodeFiles(context.scratch)
-    cluster = context.idle_cluster(MockRegistry(context.scratch), 2)
-    first, second = cluster.nodes
-    first.start()
+    cluster = context.cluster(MockRegistry(context.scratch), 2)
+    last_listed = cluster.nodes[0].api("members")["members"][-1]["name"]
+    first, second = sorted(cluster.nodes, key=lambda node: node.name == last_listed)
+    second.stop()
     second.start({"WAGGLE_KUBERNETES_BYPASS_FILE": files.bypass_file})
     cluster.wait_joined()
     script = textwrap.dedent(re.search(r"- \|\n(.*?)\n +securityContext:", rendered("Pod", {})[0], re.S)[1])

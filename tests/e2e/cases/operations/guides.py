@@ -34,6 +34,8 @@ NOT_RUN = [
     ("bare-metal.md", r"tar -xzf|/usr/lib/waggle/uninstall", "needs a package build", "package: the tarball brings"),
     ("bare-metal.md", r"apt-get install|dev\.d/msgpack|meson setup", "a whole build takes minutes",
      "install: two nodes pull as an unprivileged user"),
+    ("clouds.md", r"helm |kubectl ", "needs Kubernetes", "platform_cases: zones come from Node labels"),
+    ("clouds.md", r"waggle (mount|warm) |aws ", "needs buckets at two clouds", "cloud_stores: GCS: three nodes mount a folder"),
     ("operations.md", r"kubectl ", "needs Kubernetes", None),
     ("operations.md", r"waggle drain --stay && systemctl", "needs systemd, and more nodes than replicas",
      "replica_drain: drain --stay leaves a node running"),

@@ -136,11 +136,11 @@ def _(context):
 
 
 for client_version in ALL_VERSIONS[1:]:
-    @case(f"huggingface_hub {client_version} goes on after waggled has cut a file")
+    @case(f"huggingface_hub {client_version} goes on after waggled has cut an HTTP response")
     def _(context, version=client_version):
         hub = MockHub(context.scratch)
         file = HubFile(hub, SIZE)
-        [node] = context.cluster(hub, 1, hub.config()).nodes
+        [node] = context.cluster(hub, 1, hub.config(xet=False)).nodes  # hf_xet cannot take bytes back: see xet_faults
         hub.corrupt(file.lfs, SIZE // 2, times=1)
         HubClient(context.scratch, version, node.huggingface).expect_snapshots(file.repo)
         expect("aborted" in str(node.api("recent")) + node.log(), "no response was cut")

@@ -59,7 +59,7 @@ spec:
           members=$(wget -q -O - --header 'Host: localhost' http://{{ $peers }}:{{ .Values.ports.ops }}/api/v1/members)
           bypassed=$(echo "$members" | tr -d ' \n"' | tr '{,' '\n ' |
             sed -n 's/.* name:\([^ ]*\) state:alive addresses:.\(.*\). path:.*/\1 \2/p' |
-            while read -r member; do
+            while read -r member || [ -n "$member" ]; do
               check $member &
               if [ $((started = (started + 1) % 64)) = 0 ]; then wait; fi
             done)
