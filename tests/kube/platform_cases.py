@@ -51,6 +51,11 @@ def _(context):
     expect_equal(["config_path" in event["message"] for event in warnings()], [True], "events")
     expect(control.try_helm("test", "waggle", "-n", "waggle")[0] != 0, "helm test passes")
     expect("bypass waggle on n3\n" in (said := control.kubectl("-n", "waggle", "logs", "waggle-test")), said)
+    # Without hostNetwork the member list is out of reach, and the same script must find the pods by DNS.
+    script = control.get("pod", "waggle-test", "-n", "waggle")["spec"]["containers"][0]["command"][-1]
+    said = control.kubectl("-n", "waggle", "exec", "daemonset/waggle", "--", "sh", "-c", 'sh -ec "$0" || echo failed',
+                           script.replace("/api/v1/members", "/none"))
+    expect(f"the {NODES} addresses" in said and "bypass waggle on" in said and said.endswith("failed\n"), said)
 
     hosts = pathlib.Path(nodes[2].path("/etc/containerd/certs.d/_default/hosts.toml"))
     hosts.unlink()

@@ -70,6 +70,7 @@ def _(context):
     tenants.expect_served([first], blobs)
     tenants.expect_fetched(named_by_digest, 1)
     wait_for(lambda: all(state_of(first, blob)["provenance"] for blob in named_by_digest), 20, "the places are recorded")
+    tenants.wait_held(first, blobs)
     tenants.origins.forget_requests()
     tenants.expect_served([second, first], blobs, COLLEAGUE)
     tenants.restart()

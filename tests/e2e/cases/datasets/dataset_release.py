@@ -47,7 +47,8 @@ def _(context):
         for dataset in DATASETS:
             half = dataset.numbers[number::2]
             read_objects(store, first, dataset, half, workers=1)
-            expect_found(store, second, dataset, half, PROBE_OBJECTS[dataset.size])
+            # The probes must be the objects that were announced last.
+            expect_found(store, second, dataset, half[::-1], PROBE_OBJECTS[dataset.size])
     expect_no_blame(cluster.nodes)
 
 

@@ -56,10 +56,17 @@ spec:
             echo "$name was not checked: its port {{ .Values.ports.ops }} cannot be reached from here" >&2
           }
           set -f
-          members=$(wget -q -O - --header 'Host: localhost' http://{{ $peers }}:{{ .Values.ports.ops }}/api/v1/members)
-          bypassed=$(echo "$members" | tr -d ' \n"' | tr '{,' '\n ' |
-            sed -n 's/.* name:\([^ ]*\) state:alive addresses:.\(.*\). path:.*/\1 \2/p' |
-            while read -r member || [ -n "$member" ]; do
+          # Only loopback may read the members. Without hostNetwork, the Service has the pods' addresses.
+          if members=$(wget -q -O - http://127.0.0.1:{{ .Values.ports.ops }}/api/v1/members 2>/dev/null); then
+            members=$(echo "$members" | tr -d ' \n"' | tr '{,' '\n ' |
+              sed -n 's/.* name:\([^ ]*\) state:alive addresses:.\(.*\). path:.*/\1 \2/p')
+          else
+            members=$(nslookup {{ include "waggle.fullname" . }}-peers | sed -n '/^Name:/{n;s/^Address: *//p;}' |
+              sed 's/.*:.*/[&]/; s/.*/& &:0/')
+            echo "checking the $(echo "$members" | grep -c .) addresses that one DNS answer holds"
+          fi
+          bypassed=$(echo "$members" |
+            while read -r member; do
               check $member &
               if [ $((started = (started + 1) % 64)) = 0 ]; then wait; fi
             done)
