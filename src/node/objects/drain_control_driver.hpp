@@ -1,6 +1,7 @@
 // `waggle drain`: hands the node's replicas over, and shuts the node down only if that succeeds.
 #pragma once
 
+#include "base/time.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
