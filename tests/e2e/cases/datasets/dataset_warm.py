@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_copies, expect_equal, long_case
+from harness.cases import case, expect, expect_equal, long_case
 from harness.cluster import merged
 from harness.datasets.meter import KIB, Meter, data_files, restart_in_order
 from harness.datasets.reader import read_objects
@@ -30,7 +30,7 @@ def _(context):
     store, cluster = site(context, 2)
     read_objects(store, cluster.nodes[0], SET, range(100))
     run(cluster.nodes[0], "warm", "--all", NAME)
-    expect_copies(store.counts()["object_bytes"] / (SET.count * SET.size), "the warm", copies_max=1)
+    expect_equal(store.counts()["object_bytes"], SET.count * SET.size, "bytes from the store")
     for node in cluster.nodes:
         node.kill9()  # what the command has acknowledged must survive a crash
     restart(cluster.nodes)
