@@ -171,6 +171,19 @@ void Mounts::remove_previous_trees() {
   for (const std::string& id : table_.take_ended_previous())
     post_task(content_.payload().ordered_workers(),
               [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
+  if (const std::uint64_t bytes = table_.take_returned_bytes(); bytes > 0) {
+    ++removal_count_;
+    spawn(executor_, report_removals(bytes));
+  }
+}
+
+asio::awaitable<void> Mounts::report_removals(std::uint64_t bytes) {
+  const std::function<bool()> barrier = [] { return true; };
+  const asio::any_io_executor workers = content_.payload().ordered_workers();
+  co_await run_blocking(workers, barrier);
+  core_.inventory().disk_deleted(bytes);
+  --removal_count_;
+  turns_.notify();
 }
 
 bool Mounts::make_disk_room(std::uint64_t bytes) {
@@ -215,11 +228,12 @@ asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> s
 asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request) {
   // A further mount of a version waits for the first, whose copies it links to.
-  const auto can_share = [&] {
+  const auto can_begin = [&] {
+    if (removal_count_ > 0) return false;  // the new tree may need that space
     const auto first = all().find(table_.tree_with_copies(*snapshots.front()));
     return first == all().end() || first->second.ready_at;
   };
-  co_await turns_.until(can_share);
+  co_await turns_.until(can_begin);
   const std::uint64_t tree_bytes =
       Publication::of(*snapshots.front()) ? table_.bytes_of_further_tree(*snapshots.front()) : 0;
   if (tree_bytes > core_.inventory().disk_room_bytes())
@@ -389,6 +403,7 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
   const std::vector<SnapshotPtr> snapshots = all().at(id).snapshots;
   table_.release(core_.now(), id, is_blind);
   std::vector<std::string> ended = table_.take_ended_previous();
+  const std::uint64_t bytes = table_.take_returned_bytes();
   std::optional<std::string> successor;
   if (table_.previous().contains(id)) successor = table_.previous().at(id).successor;
   if (!successor) ended.push_back(id);
@@ -411,6 +426,7 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
     return true;
   };
   co_await run_blocking(folders_.ordered(), job);
+  core_.inventory().disk_deleted(bytes);
 }
 
 asio::awaitable<void> Mounts::release_unconfirmed(std::string id) {

@@ -99,6 +99,8 @@ class Mounts {
   /// @return false if the folder is not that of a previous tree
   bool restore_previous(const std::string& id, Snapshots& snapshots);
   void remove_previous_trees();
+  /// Tells the inventory when the removals that are queued now have ended.
+  boost::asio::awaitable<void> report_removals(std::uint64_t bytes);
   void restore(const std::string& id, const MountRecord& record, Snapshots& snapshots);
   boost::asio::awaitable<Created> create_alone(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request);
@@ -125,6 +127,7 @@ class Mounts {
   std::set<std::string> creating_;  ///< directories for which create() is running
   std::set<std::string> changing_;  ///< the same for change(); looks at them do not count
   DirectoryCalls looks_;            ///< belongs to the running sweep
+  std::size_t removal_count_ = 0;   ///< running calls of report_removals()
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   VolumeFolders folders_;  ///< its threads end before `looks_`

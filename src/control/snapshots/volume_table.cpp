@@ -165,7 +165,7 @@ bool VolumeTable::release(TimePoint now, const std::string& id, bool is_blind) {
   } else if (is_attached(ended.replaced_by) && ended.lost.empty()) {
     add_previous(id, {ended.replaced_by, ended.snapshots});
   } else {
-    inventory_.disk_returned(bytes_of_further_trees(ended.snapshots));
+    return_space(ended.snapshots);
   }
   set_snapshots(now, ended, {});
   return true;
@@ -281,10 +281,17 @@ std::vector<std::string> VolumeTable::take_ended_previous() {
     if (tree.is_dropped || (!tree.successor.empty() && !is_attached(tree.successor)))
       ids.push_back(id);
   }
-  for (const std::string& id : ids)
-    inventory_.disk_returned(bytes_of_further_trees(previous_.extract(id).mapped().snapshots));
+  for (const std::string& id : ids) return_space(previous_.extract(id).mapped().snapshots);
   return ids;
 }
+
+void VolumeTable::return_space(const std::vector<SnapshotPtr>& snapshots) {
+  const std::uint64_t bytes = bytes_of_further_trees(snapshots);
+  inventory_.disk_returned(bytes);
+  returned_bytes_ += bytes;
+}
+
+std::uint64_t VolumeTable::take_returned_bytes() { return std::exchange(returned_bytes_, 0); }
 
 bool VolumeTable::is_attached(const std::string& id) const {
   const auto volume = volumes_.find(id);

@@ -141,6 +141,9 @@ class VolumeTable {
   bool end_previous_for_room(std::uint64_t bytes);
   /// Forgets and returns the previous trees that have ended.
   [[nodiscard]] std::vector<std::string> take_ended_previous();
+  /// The space of the trees that have ended since the last call. The caller deletes them, and then
+  /// tells Inventory::disk_deleted().
+  [[nodiscard]] std::uint64_t take_returned_bytes();
   /// @return whether that is a change
   bool set_lost(const std::string& id, const Digest& blob, bool is_lost);
 
@@ -167,6 +170,7 @@ class VolumeTable {
   [[nodiscard]] bool is_attached(const std::string& id) const;
   [[nodiscard]] std::uint64_t bytes_of_further_trees(
       const std::vector<SnapshotPtr>& snapshots) const;
+  void return_space(const std::vector<SnapshotPtr>& snapshots);
   void set_unwritten(Volume& volume, std::uint64_t bytes);
   void set_snapshots(TimePoint now, Volume& volume, std::vector<SnapshotPtr> snapshots);
 
@@ -175,6 +179,7 @@ class VolumeTable {
   std::map<std::string, PreviousTree> previous_;
   std::uint64_t previous_count_ = 0;
   std::uint64_t unwritten_bytes_ = 0;  ///< of all volumes
+  std::uint64_t returned_bytes_ = 0;
   TimePoint next_touch_{};
 };
 

@@ -279,12 +279,18 @@ void Inventory::disk_measured(std::uint64_t free_bytes) {
   // Some of the uncommitted bytes may not be on the disk yet, which must not pass for a gain.
   const std::uint64_t unwritten =
       std::min(least, std::exchange(unwritten_bytes_max_, unwritten_bytes_));
-  const std::uint64_t space =
-      std::clamp(disk_space_bytes_, least - unwritten, least + uncommitted_bytes_);
+  const std::uint64_t space = std::clamp(disk_space_bytes_, least - unwritten,
+                                         least + uncommitted_bytes_ + undeleted_bytes_);
+  undeleted_bytes_ -= std::exchange(deleted_bytes_, 0);
   const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
   // Files that were just evicted may still be on the disk, so a loss must be measured twice.
   const bool has_evicted = std::exchange(measured_evictions_, evictions_) != evictions_;
   disk_space_bytes_ = has_evicted ? std::max(space, previous) : space;
+}
+
+void Inventory::disk_deleted(std::uint64_t bytes) {
+  deleted_bytes_ += bytes;
+  WAGGLE_ASSERT(deleted_bytes_ <= undeleted_bytes_);
 }
 
 std::uint64_t Inventory::disk_free_bytes(std::uint64_t written_bytes) const {
@@ -448,7 +454,8 @@ bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
   const TimePoint now = newcomer.now;
   // On a slow disk, segments that wait for their commit can take all the room of segments.
   cache::Newcomer counted = newcomer;
-  if (newcomer.kind == cache::CopyKind::segment) {
+  const bool may_evict = bytes + catalog_.overhead_of(bytes) + unmeasured_bytes_max > spare_bytes();
+  if (may_evict && newcomer.kind == cache::CopyKind::segment) {
     for (const auto& [swarm, partial] : partials_) {
       if (expected_kinds_.contains(partial.key.digest)) counted.other_open_bytes += partial.size;
     }

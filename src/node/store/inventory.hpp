@@ -160,7 +160,12 @@ class Inventory {
   /// Files beside the cache take so much more of the disk, or less. This holds until the next
   /// measurement.
   void disk_taken(std::uint64_t bytes) { disk_space_bytes_ -= std::min(disk_space_bytes_, bytes); }
-  void disk_returned(std::uint64_t bytes) { disk_space_bytes_ += bytes; }
+  void disk_returned(std::uint64_t bytes) {
+    disk_space_bytes_ += bytes;
+    undeleted_bytes_ += bytes;
+  }
+  /// Returned bytes have left the disk. Until then, a measurement does not count them as a loss.
+  void disk_deleted(std::uint64_t bytes);
   /// So many of the taken bytes may not be written yet, so a measurement does not return them.
   void set_unwritten(std::uint64_t bytes) {
     unwritten_bytes_ = bytes;
@@ -283,6 +288,8 @@ class Inventory {
   std::uint64_t unwritten_bytes_ = 0;
   std::uint64_t unwritten_bytes_max_ = 0;  ///< since the last measurement
   std::uint64_t measured_evictions_ = 0;
+  std::uint64_t undeleted_bytes_ = 0;  ///< returned, but the next measurement may still see them
+  std::uint64_t deleted_bytes_ = 0;    ///< of those, since the last measurement
   std::uint64_t uncommitted_bytes_ = 0;
   DiskStatus disk_;
   std::uint64_t evictions_ = 0;

@@ -62,6 +62,23 @@ TEST_SUITE("node/replica_rules") {
     }
   }
 
+  TEST_CASE("a tree that is being deleted does not count as lost space, but other files do") {
+    using limits::MiB;
+    ReplicaNode node;
+    Inventory& inventory = node.inventory;
+    inventory.disk_measured(10 * MiB);
+    inventory.disk_returned(16 * MiB);
+    for (const std::uint64_t free : {10 * MiB, 10 * MiB, 18 * MiB}) {
+      inventory.disk_measured(free);
+      CHECK(inventory.disk_room_bytes() == 26 * MiB);
+    }
+    inventory.disk_deleted(16 * MiB);
+    inventory.disk_measured(20 * MiB);  // began before the deletion ended
+    CHECK(inventory.disk_room_bytes() == 26 * MiB);
+    inventory.disk_measured(20 * MiB);
+    CHECK(inventory.disk_room_bytes() == 20 * MiB);
+  }
+
   TEST_CASE("no command and no shortage removes a replica, although containerd has it too") {
     ReplicaNode node;
     node.store_replica(node.digest, 1000);
