@@ -64,6 +64,18 @@ std::string lookup_key(const TagRequest& request) {
          request.authorization;
 }
 
+using RegistryMarks = std::map<std::string, TimePoint>;
+
+void mark_registry(RegistryMarks& marks, const std::string& registry) {
+  if (marks.size() >= TagResolver::entries_max) marks.clear();
+  marks[registry] = steady_now();
+}
+
+bool was_marked_within(const RegistryMarks& marks, const std::string& registry, Duration age) {
+  const auto mark = marks.find(registry);
+  return mark != marks.end() && steady_now() - mark->second < age;
+}
+
 }  // namespace
 
 std::string cluster_name_of(const TagRequest& request) {
@@ -112,8 +124,7 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   const std::string registry = lookup->request.registry;
   Watchdog silence(strand_, [this, alive, lookup, registry] {
     if (!*alive) return;
-    if (silent_registries_.size() >= entries_max) silent_registries_.clear();
-    silent_registries_[registry] = steady_now();
+    mark_registry(silent_registries_, registry);
     spawn(strand_, answer_during_outage(lookup, MirrorError::timeout));
   });
   silence.arm(patience_with(registry));
@@ -121,7 +132,7 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   target.without_node_login = lookup->request.without_node_login;
   // Giving up early on a slow registry or name server would bring an old image back.
   const bool is_known = !versions(lookup->request).empty();
-  target.can_fall_back = lookup->request.can_fall_back && !is_known;
+  target.can_fall_back = lookup->request.can_fall_back;
   if (is_known) target.silence_max = tag_silence_max + silent_wait;
   target.node_credentials_first = config_.node_credentials_first;
   // Only the registry can say whether it is down, and a pause may be about something else.
@@ -130,6 +141,12 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
     if (*alive) config_.on_head(head);
   };
   auto result = co_await look_up_tag(upstream_, target, count);
+  if (*alive && is_known && std::exchange(target.can_fall_back, false) &&
+      result.error() == MirrorError::resolve_failed) {
+    if (upstream_.known_failure(registry, lookup->request.repository, true) == result.error())
+      handle_silent_dns(*lookup, silence);
+    result = co_await look_up_tag(upstream_, target, count);
+  }
   // One lost response must not bring an old image back.
   for (unsigned retry = 0; retry < outage_retries; ++retry) {
     if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
@@ -145,18 +162,27 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   if (entry != running_.end() && entry->second == lookup) running_.erase(entry);
   if (result) note_observed(*lookup, *result);
   if (!result && is_outage(result.error())) {
+    if (is_known) mark_registry(failed_registries_, registry);
     co_await answer_during_outage(lookup, result.error());
   } else {
+    failed_registries_.erase(registry);
     silent_registries_.erase(registry);
   }
   lookup->answer(result);
 }
 
 Duration TagResolver::patience_with(const std::string& registry) const {
-  const auto silent = silent_registries_.find(registry);
-  const bool was_silent =
-      silent != silent_registries_.end() && steady_now() - silent->second < silent_for;
-  return was_silent ? silent_wait : tag_silence_max;
+  return was_marked_within(silent_registries_, registry, silent_for) ? silent_wait
+                                                                     : tag_silence_max;
+}
+
+void TagResolver::handle_silent_dns(Lookup& lookup, Watchdog& silence) {
+  const TagRequest& request = lookup.request;
+  if (was_marked_within(failed_registries_, request.registry, failed_for))
+    return silence.arm(silent_wait);
+  // The client's own name server may work. A pinned image must also be served if it does not.
+  if (std::ranges::none_of(versions(request), &content::HeldVersion::is_kept))
+    lookup.answer(MirrorError::resolve_failed);
 }
 
 void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {

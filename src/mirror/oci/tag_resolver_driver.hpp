@@ -22,6 +22,8 @@
 
 namespace waggle::mirror {
 
+class Watchdog;
+
 /// The tag's name in the NameService.
 [[nodiscard]] std::string cluster_name_of(const TagRequest& request);
 /// @param image  "registry/repository:tag"
@@ -55,6 +57,8 @@ class TagResolver {
   /// After a registry was silent, a known tag waits only this long for it, until it answers again.
   static constexpr Duration silent_wait = std::chrono::seconds(1);
   static constexpr Duration silent_for = std::chrono::seconds(30);
+  /// How long a failed lookup is remembered. It outlasts kubelet's longest back-off of 5 min.
+  static constexpr Duration failed_for = std::chrono::minutes(10);
   static constexpr std::size_t entries_max = 4096;  ///< of each table
 
   /// @param upstream, names  must outlive the object
@@ -72,6 +76,8 @@ class TagResolver {
   struct Lookup;
   boost::asio::awaitable<void> run(std::shared_ptr<Lookup> lookup);
   [[nodiscard]] Duration patience_with(const std::string& registry) const;
+  /// Handles a known tag whose lookup still waits for the name server. Its clients can fall back.
+  void handle_silent_dns(Lookup& lookup, Watchdog& silence);
   void note_observed(const Lookup& lookup, const ResolvedTag& tag);
   /// Answers the waiters by the content::VersionChoice. If no version is known, they go on waiting.
   boost::asio::awaitable<void> answer_during_outage(std::shared_ptr<Lookup> lookup,
@@ -86,6 +92,7 @@ class TagResolver {
       running_;  ///< the newest of each tag and credential
   std::map<std::string, Digest> observed_;
   std::map<std::string, TimePoint> silent_registries_;
+  std::map<std::string, TimePoint> failed_registries_;
   TroubleLog troubles_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

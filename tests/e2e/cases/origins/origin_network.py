@@ -75,6 +75,26 @@ for _what, _options in {"by tag": {}, "by digest": {"by_digest": True}, "on two 
         alone(lambda context, options=_options: expect_silent_dns_costs_little(context, **options)))
 
 
+@long_case("with a silent name server containerd falls back for a known tag, unless it is pinned or a lookup has failed")
+def _(context):
+    registry = private_registry(context)
+    use_name_servers(context, SILENT_ADDRESS)
+    cluster = context.idle_cluster(registry, 2)
+    holder, node = cluster.nodes
+    node.change_config(by_name(registry))
+    cluster.start()
+    cached, pinned = new_image(context, registry), new_image(context, registry, repo="team/pinned")
+    for image, options in ((pinned, ["--pin"]), (cached, [])):
+        expect_equal(holder.waggle("warm", f"{HOST}/{image.repo}:v1", *options).returncode, 0, "exit code of warm")
+
+    def status_of(image):
+        return http_get(f"{node.mirror}/v2/{image.repo}/manifests/v1?ns={HOST}", {"User-Agent": "containerd/v2.4.0"}).status
+
+    expect_equal(status_of(cached), 404, "the cached image, while the first lookup runs")
+    expect_equal(status_of(pinned), 200, "the pinned image")
+    expect_equal(status_of(cached), 200, "the cached image, after that lookup has failed")
+
+
 @long_case("a slow lookup that containerd does not wait for goes on, and serves its next pull")
 def _(context):
     registry = private_registry(context)
