@@ -98,10 +98,9 @@ void validate_login_registry(ConfigResult& result) {
   if (!name)
     return result.fail("mirror.login_registry",
                        in_quotes(typed) + " is not one host or host:port, such as nvcr.io");
-  typed = *name;
   // As in REGISTRY/USER, the port may follow an underscore.
-  const std::size_t separator = typed.find_last_not_of("0123456789");
-  if (separator < typed.size() - 1 && typed[separator] == '_') typed[separator] = ':';
+  typed = mirror::registry_of_segment(*name);
+  if (typed.empty()) typed = *name;
 }
 
 void validate_host_globs(ConfigResult& result, const char* key, std::vector<std::string>& globs) {

@@ -8,10 +8,14 @@
 
 namespace waggle::k8s {
 
+[[nodiscard]] inline std::string node_path(const std::string& name) {
+  return "/api/v1/nodes/" + name;
+}
+
 /// The request target of a Node. Version 0 lets the API server answer from its cache, as all pods
 /// may start at once.
 [[nodiscard]] inline std::string node_target(const std::string& name) {
-  return "/api/v1/nodes/" + name + "?resourceVersion=0";
+  return node_path(name) + "?resourceVersion=0";
 }
 
 /// The label's value, or empty if the Node lacks it. A value that is too long for a zone keeps its

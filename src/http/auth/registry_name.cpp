@@ -46,4 +46,12 @@ std::optional<std::string> normalize_registry_name(std::string_view typed) {
   return std::move(scope.registry);
 }
 
+std::string registry_of_segment(std::string_view segment) {
+  std::string host(segment);
+  const auto port = host.find_last_not_of("0123456789");
+  if (port != std::string::npos && port + 1 < host.size() && host[port] == '_') host[port] = ':';
+  const bool is_host = host.find_first_of(".:") != std::string::npos || host == "localhost";
+  return is_host && HostPort::parse(host) ? host : std::string();
+}
+
 }  // namespace waggle::mirror

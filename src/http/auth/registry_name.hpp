@@ -29,4 +29,8 @@ struct RegistryScope {
 /// is empty, has a user or a repository path, or its host or port is not valid.
 [[nodiscard]] std::optional<std::string> normalize_registry_name(std::string_view typed);
 
+/// The registry that the first segment of a name may stand for; empty when it cannot be one.
+/// @source Docker's reference grammar: a host has a dot or a port, or is "localhost"
+[[nodiscard]] std::string registry_of_segment(std::string_view segment);
+
 }  // namespace waggle::mirror

@@ -5,7 +5,7 @@
 #include "base/crypto/sha256.hpp"
 #include "http/auth/auth_challenge.hpp"
 #include "http/auth/docker_config.hpp"
-#include "mirror/oci/router.hpp"
+#include "http/auth/registry_name.hpp"
 
 #include <array>
 #include <utility>

@@ -179,14 +179,6 @@ Result<Route> with_registry(Route route, const std::string& ns, const std::strin
 
 }  // namespace
 
-std::string registry_of_segment(std::string_view segment) {
-  std::string host(segment);
-  const auto port = host.find_last_not_of("0123456789");
-  if (port != std::string::npos && port + 1 < host.size() && host[port] == '_') host[port] = ':';
-  const bool is_host = host.find_first_of(".:") != std::string::npos || host == "localhost";
-  return is_host && HostPort::parse(host) ? host : std::string();
-}
-
 std::string with_ticket(std::string_view target, std::string_view token) {
   if (has_ticket(target)) return std::string(target);
   const char separator = target.find('?') == std::string_view::npos ? '?' : '&';

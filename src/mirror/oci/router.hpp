@@ -54,10 +54,6 @@ struct RouteOptions {
 [[nodiscard]] std::string with_ticket(std::string_view target, std::string_view token);
 [[nodiscard]] bool has_ticket(std::string_view target);
 
-/// The registry that the first segment of a name may stand for; empty when it cannot be one.
-/// @source Docker's reference grammar: a host has a dot or a port, or is "localhost"
-[[nodiscard]] std::string registry_of_segment(std::string_view segment);
-
 /// The route with `path_registry` as its registry, and without that segment. @pre it has one
 [[nodiscard]] Route at_path_registry(Route route);
 

@@ -4,6 +4,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "k8s/error.hpp"
+#include "k8s/node_zone.hpp"
 #include "k8s/own_node.hpp"
 #include "node/system/log_driver.hpp"
 
@@ -31,7 +32,7 @@ void OwnNode::upkeep(TimePoint now, bool is_ready, k8s::ApiDriver* api) {
                     k8s::K8sError::not_found);
     return;
   }
-  api->async_request("GET", "/api/v1/nodes/" + config_.node, {},
+  api->async_request("GET", k8s::node_path(config_.node), {},
                      [this, api, awaits_taint](const Result<k8s::ApiAnswer>& node) {
                        if (node.error() == k8s::K8sError::forbidden) runtime_.emplace();
                        if (!node && awaits_taint)
@@ -47,7 +48,7 @@ void OwnNode::remove_taint(k8s::ApiDriver* api, const std::string& node) {
   std::string patch = k8s::patch_without_taint(node, config_.startup_taint);
   may_have_taint_ = !patch.empty();
   if (!may_have_taint_) return;
-  api->async_request("PATCH", "/api/v1/nodes/" + config_.node, std::move(patch),
+  api->async_request("PATCH", k8s::node_path(config_.node), std::move(patch),
                      [this](const Result<k8s::ApiAnswer>& answer) {
                        if (answer) {
                          is_taint_removed_ = true;

@@ -192,6 +192,19 @@ def _(context):
                        "AZURE_FEDERATED_TOKEN_FILE": store.identity.token_file})
 
 
+@case("Azure: a read outlasts an update of the identity service")
+def _(context):
+    store = Azurite(context.scratch)
+    [node] = start_readers(context, store, 1, backed={"instance_role": True})
+    refusals = []
+    store.identity.filters = [lambda request, proceed: refusals.pop() if refusals else proceed(request)]
+    for status in (404, 410, 429, 500):
+        store.identity.valid.clear()
+        refusals += [Response(status, {}, b"")] * 2
+        content = store.put(f"key{status}", b"content")
+        expect(s3(node).read(BACKED, f"key{status}") == content and not refusals, f"the read after {status}")
+
+
 @case("Azure: an outage between two pages is not the end of a listing, and a redirect's page does not show the SAS")
 def _(context):
     store = Azurite(context.scratch)

@@ -43,7 +43,7 @@ def paths_in_code():
         found.update(re.findall(r'"(/api/v1/[\w/-]+)"', code), re.findall(r'add_route\(\s*\{\s*"\w+",\s*"(/[^"]*)"', code))
         if file.name == "http_api.cpp":
             found.update(re.findall(r'"(/[^" ]*)"', code))
-    return found - {"/api/v1/nodes/"}  # of the Kubernetes API
+    return found
 
 
 @case("every path in the daemon's code is described")
