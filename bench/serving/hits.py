@@ -6,6 +6,7 @@ and random ranges, over 1, 64 and 1,000 connections. One JSON line per row: medi
 server's CPU s/GiB, and the ratio waggle to nginx of requests/s within each run."""
 
 import argparse
+import hashlib
 import json
 import os
 import platform
@@ -18,13 +19,14 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, "tests", "e2e"), os.path.join(ROOT, "bench", "transfer")]
+sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.cluster import make_key  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
+from harness.mock_registry import MockRegistry  # noqa: E402
 from harness.namespace import enter_private_network  # noqa: E402
-from harness.process import Scratch, private_net, wait_for  # noqa: E402
-from pair import GiB, Node, make_blob, rounded  # noqa: E402
+from harness.process import Scratch  # noqa: E402
 
+GiB = 1 << 30
 NGINX = """user root; worker_processes auto; daemon off; pid {home}/pid; error_log {home}/error.log warn; worker_rlimit_nofile 8192;
 events {{ worker_connections 4096; }}
 http {{
@@ -45,6 +47,21 @@ def bound_socket_buffers():
             file.write(f"4096 {usual} {SOCKET_BUFFER_MAX}")
 
 
+def rounded(value):
+    return float(f"{value:.4g}")
+
+
+def make_blob(path, size):
+    """Writes random bytes, and returns their SHA-256."""
+    hashed = hashlib.sha256()
+    with open(path, "wb") as file:
+        for offset in range(0, size, 1 << 20):
+            piece = os.urandom(min(1 << 20, size - offset))
+            hashed.update(piece)
+            file.write(piece)
+    return hashed.hexdigest()
+
+
 def cpu_of_tree(pid):
     """User and system time of a process and its children [s]."""
     pids = [pid, *map(int, open(f"/proc/{pid}/task/{pid}/children").read().split())]
@@ -57,23 +74,21 @@ def cpu_of_tree(pid):
 
 class Bench:
     def __init__(self, scratch, options):
-        self.options, net = options, private_net()
-        key = os.path.join(scratch.dir("keys"), "cluster.key")
-        make_key(key)
-        self.node = Node(scratch, "node", f"{net}.1", f"{net}.1", key, 0)
+        config = {"cache": {"max_bytes": "100%", "min_free": "64MiB"}, "log": {"level": "warn"}, "transfer": {"threads": 0}}
+        cluster = Cluster(scratch, MockRegistry(scratch), 1, config=config)
+        self.options, net, self.node = options, cluster.net, cluster.nodes[0]
         made = os.path.join(scratch.dir("node"), "made")
         digest = make_blob(made, options.size)
-        place = os.path.join(self.node.data, "blobs", "sha256", digest[:2])
+        place = os.path.join(self.node.config["node"]["data_dir"], "blobs", "sha256", digest[:2])
         os.makedirs(place)
         os.chmod(made, 0o444)
         os.replace(made, os.path.join(place, digest))
-        self.node.start()
-        wait_for(self.node.ready, 30, "waggled is ready")
+        cluster.start()
         home = scratch.dir("nginx")
         with open(os.path.join(home, "conf"), "w") as file:
             file.write(NGINX.format(home=home, address=f"{net}.2", root=place))
         self.nginx = scratch.start("nginx", ["nginx", "-c", os.path.join(home, "conf")])
-        self.servers = {"waggle": (self.node.process, f"http://{net}.1:30000/v2/bench/app/blobs/sha256:{digest}"),
+        self.servers = {"waggle": (self.node.process, f"{self.node.mirror}/v2/bench/app/blobs/sha256:{digest}"),
                         "nginx": (self.nginx, f"http://{net}.2:8080/{digest}")}
         for _, url in self.servers.values():  # the file is in memory, and waggled has checked it
             subprocess.run(["curl", "--retry", "20", "--retry-connrefused", "-sSfo", "/dev/null", url], check=True)

@@ -146,6 +146,8 @@ log:      { level: info, modules: {}, format: text }
              {"abc: { endpoint: 10.0.0.1, addressing: virtual }",
               "abc.addressing: virtual needs an"},
              {"abc: { endpoint: a, bucket: A_b, addressing: virtual }", "abc.addressing: virtual"},
+             {"abc: { endpoint: a, credentials_file: 'sv=1&sig=x' }",
+              "abc.credentials_file: has the secret itself"},
              {"abc: { endpont: a }", "abc.endpont: unknown key; did you mean"}}) {
       const std::string wanted = "w.yaml:3: objects.buckets." + message;
       CHECK(outcome("objects:\n  buckets:\n    " + entry).substr(0, wanted.size()) == wanted);
