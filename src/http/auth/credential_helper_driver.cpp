@@ -146,11 +146,11 @@ Result<Credential> ask_credential_helper(const std::string& helper, const std::s
   return parse_helper_answer(*answer);
 }
 
-Result<Credential> ask_credential_provider(const CredentialProvider& provider,
-                                           const std::string& registry,
-                                           const std::string& repository) {
+std::vector<Credential> ask_credential_provider(const CredentialProvider& provider,
+                                                const std::string& registry,
+                                                const std::string& repository) {
   const TimePoint began = steady_now();
-  if (began < provider.paused_until->load()) return MirrorError::no_credential;
+  if (began < provider.paused_until->load()) return {};
   const nlohmann::json request = {{"apiVersion", provider.api_version},
                                   {"kind", "CredentialProviderRequest"},
                                   {"image", registry + "/" + repository}};
@@ -165,12 +165,10 @@ Result<Credential> ask_credential_provider(const CredentialProvider& provider,
     provider.warn(answer ? "printed no JSON object"
                          : "has failed or cannot be run; run it as waggled's user to see why");
   }
-  if (!response.contains("auth")) return MirrorError::no_credential;
+  if (!response.contains("auth")) return {};
   const auto logins =
       DockerConfig::parse(dump_json(nlohmann::json{{"auths", response.at("auth")}}));
-  const auto login = logins ? logins->find(registry, repository) : std::nullopt;
-  if (!login) return MirrorError::no_credential;
-  return *login;
+  return logins ? logins->find_all(registry, repository) : std::vector<Credential>();
 }
 
 }  // namespace waggle::mirror

@@ -8,6 +8,7 @@
 #include "http/auth/docker_config.hpp"
 
 #include <string>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -27,9 +28,10 @@ inline constexpr Duration credential_helper_time_max = std::chrono::seconds(5);
 /// After a provider has exceeded that time.
 inline constexpr Duration credential_provider_pause = std::chrono::minutes(1);
 
-/// The same for a provider.
-[[nodiscard]] Result<Credential> ask_credential_provider(const CredentialProvider& provider,
-                                                         const std::string& registry,
-                                                         const std::string& repository);
+/// The same for a provider. Returns each of its logins that matches, the most specific first,
+/// because kubelet tries them all.
+[[nodiscard]] std::vector<Credential> ask_credential_provider(const CredentialProvider& provider,
+                                                              const std::string& registry,
+                                                              const std::string& repository);
 
 }  // namespace waggle::mirror

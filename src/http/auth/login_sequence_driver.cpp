@@ -143,13 +143,15 @@ asio::awaitable<void> LoginSequence::add_node_logins(std::string registry, std::
   };
   if (const auto user = store.configured(registry)) add(*user);
   if (const std::string helper = store.docker().helper(registry); !helper.empty()) {
-    const auto ask = [&](auto done) {
-      auth_->async_ask_helper(
-          {helper, registry}, [=] { return ask_credential_helper(helper, registry); },
-          std::move(done));
+    const auto run = [=] {
+      const auto login = ask_credential_helper(helper, registry);
+      return login ? UpstreamAuth::HelperAnswer{*login} : UpstreamAuth::HelperAnswer();
     };
-    const auto found = co_await await_callback<Credential>(ask);
-    if (found) add(*found);
+    const auto ask = [&](auto done) {
+      auth_->async_ask_helper({helper, registry}, run, std::move(done));
+    };
+    const auto found = co_await await_callback<UpstreamAuth::HelperAnswer>(ask);
+    if (found) std::ranges::for_each(*found, add);
   }
   for (const Credential& credential : store.docker().find_all(registry, repository))
     add(credential);
@@ -171,8 +173,10 @@ asio::awaitable<void> LoginSequence::add_provider_login() {
           std::bind_front(ask_credential_provider, provider, route_.registry, route_.repository),
           std::move(done));
     };
-    const auto found = co_await await_callback<Credential>(ask);
-    if (found) untried_->push_back({Login::Owner::node, *found});
+    const auto found = co_await await_callback<UpstreamAuth::HelperAnswer>(ask);
+    if (!found) continue;
+    for (const Credential& credential : *found)
+      untried_->push_back({Login::Owner::node, credential});
   }
 }
 

@@ -98,8 +98,8 @@ void UpstreamAuth::forget_token(const UpstreamRoute& route, const AuthChallenge&
     tokens_.forget(token_key(route, challenge, login));
 }
 
-void UpstreamAuth::async_ask_helper(const HelperKey& key, std::function<Result<Credential>()> ask,
-                                    std::function<void(Result<Credential>)> done) {
+void UpstreamAuth::async_ask_helper(const HelperKey& key, std::function<HelperAnswer()> ask,
+                                    std::function<void(Result<HelperAnswer>)> done) {
   auto& waiters = helper_waiters_[key];
   waiters.push_back(std::move(done));
   if (waiters.size() > 1) return;
@@ -107,7 +107,7 @@ void UpstreamAuth::async_ask_helper(const HelperKey& key, std::function<Result<C
   if (!helpers_) helpers_.emplace(helpers_at_once);
   post_task(*helpers_,
             [weak = weak_from_this(), executor = pool_->executor, key, ask = std::move(ask)] {
-              post_task(executor, [weak, key, found = ask()] {
+              post_task(executor, [weak, key, found = Result<HelperAnswer>(ask())] {
                 if (const auto self = weak.lock()) answer_all(self->helper_waiters_, key, found);
               });
             });

@@ -63,9 +63,10 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
                     const std::string& authorization);
 
   using HelperKey = std::pair<std::string, std::string>;  ///< the program, and what it is asked
+  using HelperAnswer = std::vector<Credential>;           ///< in the order in which they are tried
   /// Runs a credential helper or provider on a thread; concurrent calls share a run.
-  void async_ask_helper(const HelperKey& key, std::function<Result<Credential>()> ask,
-                        std::function<void(Result<Credential>)> done);
+  void async_ask_helper(const HelperKey& key, std::function<HelperAnswer()> ask,
+                        std::function<void(Result<HelperAnswer>)> done);
 
   /// @param what  names the credential and what it was refused for
   void note_refusal(const std::string& what, boost::system::error_code why);
@@ -87,7 +88,7 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
   std::map<MemoryKey, LoginMemory> memory_;
   std::map<std::string, RefusedLogin> refusals_;
   std::map<TokenKey, std::vector<std::function<void(Result<std::string>)>>> token_waiters_;
-  std::map<HelperKey, std::vector<std::function<void(Result<Credential>)>>> helper_waiters_;
+  std::map<HelperKey, std::vector<std::function<void(Result<HelperAnswer>)>>> helper_waiters_;
   std::optional<boost::asio::thread_pool> helpers_;  ///< credential helpers block
 };
 

@@ -176,7 +176,8 @@ def _(context):
     home = context.scratch.dir("providers")
     api = "credentialprovider.kubelet.k8s.io/v1"
     response = {"kind": "CredentialProviderResponse", "apiVersion": api, "cacheKeyType": "Registry",
-                "auth": {"*.ecr.test": {"username": "%s", "password": "%s"}}}
+                "auth": {"a.ecr.test": {"username": "AWS", "password": "stale"},  # kubelet then tries the next match
+                         "*.ecr.test": {"username": "%s", "password": "%s"}}}
     write(f"{home}/bin/hung", "#!/bin/sh\nexec sleep 600 >&-\n", 0o755)
     write(f"{home}/bin/ecr",
           f"#!/bin/sh -x\ncat >>{home}/asked\nls -l /proc/self/fd >{home}/open\n"
