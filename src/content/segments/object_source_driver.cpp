@@ -20,11 +20,13 @@ constexpr Duration throttling_max = std::chrono::seconds(20);
 
 }  // namespace
 
-std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object, const ByteRange& range) {
+std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object, const ByteRange& range,
+                                            bool by_id) {
   const ObjectVersion& version = object.known->version;
   const bool is_conditional = object.source->is_s3 && version.has_strong_etag();
   const RangeSpec spec{RangeSpec::Kind::closed, range.first, range.last, 0};
-  return object.source->request(spec, is_conditional ? version.etag : std::string());
+  return object.source->request(spec,
+                                {is_conditional ? version.etag : "", by_id ? version.id() : ""});
 }
 
 boost::system::error_code check_response(const Result<UpstreamHead>& head,
@@ -79,6 +81,11 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
   }
 }
 
+bool RangeStream::retry_by_id() {
+  return object_.source->is_s3 && !object_.known->version.id().empty() &&
+         !std::exchange(by_id_, true);
+}
+
 void RangeStream::cancel() {
   is_canceled_ = true;
   if (request_) request_->cancel();
@@ -86,8 +93,8 @@ void RangeStream::cancel() {
 
 boost::asio::awaitable<boost::system::error_code> RangeStream::start() {
   const ObjectSource& source = *object_.source;
-  request_ =
-      source.control->govern({source.server, rest_.size(), true}, request_of(object_, rest_));
+  request_ = source.control->govern({source.server, rest_.size(), true},
+                                    request_of(object_, rest_, by_id_));
   const auto head = co_await request_->start();
   source.on_response(head);
   retry_after_ = head ? head->retry_after : std::nullopt;

@@ -18,6 +18,12 @@
 
 namespace waggle::mirror {
 
+/// The version that a request to an S3 server asks for. Empty fields are not sent.
+struct WantedVersion {
+  std::string etag;  ///< for If-Match
+  std::string id;    ///< see ObjectVersion::id()
+};
+
 /// Immutable. It may hold a signed URL or a client's credential, which only hashes of leave the
 /// node.
 struct ObjectSource {
@@ -46,9 +52,9 @@ struct ObjectSource {
   [[nodiscard]] Digest name() const { return sha256_of(as_bytes(question)); }
 
   /// A GET that is not started yet, or without a range a HEAD. A range that is open from 0 is not
-  /// sent. `etag` is empty or for If-Match.
+  /// sent.
   std::function<std::unique_ptr<UpstreamRequest>(const std::optional<RangeSpec>& range,
-                                                 const std::string& etag)>
+                                                 const WantedVersion& wanted)>
       request;
   /// content::Subject::changed_by() the object, if its subject is writable.
   std::function<std::vector<content::SubjectId>()> changed_subjects;
@@ -74,8 +80,10 @@ struct SourcedVersion {
 };
 
 /// A GET for a range of this version. It is not started yet.
+/// @param by_id  it names ObjectVersion::id(), which still works after an overwrite
 [[nodiscard]] std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object,
-                                                          const ByteRange& range);
+                                                          const ByteRange& range,
+                                                          bool by_id = false);
 /// MirrorError::changed if the server has another version or none.
 [[nodiscard]] boost::system::error_code check_response(const Result<UpstreamHead>& head,
                                                        const ObjectVersion& version,
@@ -95,6 +103,9 @@ class RangeStream {
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer);
   /// From now on the first failure is final.
   void forbid_retries() { may_retry_ = false; }
+  /// After MirrorError::changed: the next read() asks for the version by its id.
+  /// @return false if the server has given it none, or if that has failed too
+  [[nodiscard]] bool retry_by_id();
   [[nodiscard]] bool is_complete() const { return rest_.first > rest_.last; }
   [[nodiscard]] const ByteRange& rest() const { return rest_; }
   void cancel();
@@ -108,6 +119,7 @@ class RangeStream {
   std::optional<Duration> retry_after_;
   bool is_throttled_ = false;  ///< the last response was 429 or 503
   bool may_retry_ = true;
+  bool by_id_ = false;
   bool has_bytes_ = false;
   bool is_canceled_ = false;
 };

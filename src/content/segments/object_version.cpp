@@ -155,6 +155,14 @@ std::string ObjectVersion::full_description() const {
 
 bool ObjectVersion::has_strong_etag() const { return etag.size() > 2 && !etag.starts_with("W/"); }
 
+std::string ObjectVersion::id() const {
+  for (const char* name : {"x-amz-version-id", "x-goog-generation"}) {
+    if (const auto header = find_version_header(headers, name); header != headers.end())
+      return header->second;
+  }
+  return {};
+}
+
 ByteRange ObjectVersion::segment(std::uint64_t index) const {
   return {index * segment_bytes, std::min(size, (index + 1) * segment_bytes) - 1};
 }

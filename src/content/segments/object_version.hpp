@@ -55,6 +55,8 @@ struct ObjectVersion {
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> response_headers() const;
   /// Only a strong ETag promises that two responses have the same bytes.
   [[nodiscard]] bool has_strong_etag() const;
+  /// The name under which a store with versioning keeps this version; empty if there is none.
+  [[nodiscard]] std::string id() const;
   /// @pre the segment begins inside the object
   [[nodiscard]] ByteRange segment(std::uint64_t index) const;
   /// Widens a range within one segment to whole chunks of that segment.

@@ -58,7 +58,11 @@ content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
       begin_direct(can_keep ? slots_.front().part.last : last_unheld(slots_.front()));
     }
     if (!part) continue;
-    if (!*part && part->error() == MirrorError::changed) on_change_(!direct_);
+    if (!*part && part->error() == MirrorError::changed) {
+      on_change_(!direct_);
+      // Before its first byte a read starts over with the new version, and so does a job.
+      if (direct_ && rest_.first > range_.first && !on_piece_ && direct_->retry_by_id()) continue;
+    }
     note_part(report_, *part);
     co_return *part;
   }

@@ -37,7 +37,7 @@ std::unique_ptr<content::BlobReader> UnhashedFiles::read(const HubRoute& file,
     if (const auto server = known.origin->id()) source.server = *server;
     source.always_shares = true;
     source.request = [origin = known.origin, size = described.size](
-                         const std::optional<RangeSpec>& part, const std::string& /*etag*/) {
+                         const std::optional<RangeSpec>& part, const WantedVersion&) {
       return origin->get(part, size);
     };
     known.object = {shared_->counted(std::move(source)),

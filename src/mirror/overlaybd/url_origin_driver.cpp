@@ -84,7 +84,7 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<RangeSpec>& range,
-                                                   const std::string& /*etag*/) {
+                                                   const WantedVersion&) {
     UpstreamTarget target;
     target.url = url;
     target.authorization = authorization;

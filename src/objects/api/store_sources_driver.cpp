@@ -33,16 +33,17 @@ std::string object_question(const StoreConfig& store, const StoreTarget& target)
 
 std::unique_ptr<UpstreamRequest> object_request(BackingStore& store, const StoreTarget& target,
                                                 const std::optional<RangeSpec>& range,
-                                                const std::string& etag) {
+                                                const WantedVersion& wanted) {
   Fields headers;
   if (range && *range != RangeSpec()) headers.emplace_back("Range", range->to_string());
-  if (!etag.empty()) headers.emplace_back("If-Match", etag);
+  if (!wanted.etag.empty()) headers.emplace_back("If-Match", wanted.etag);
   // Without an ETag the response is going to describe the object.
-  if (etag.empty()) headers.emplace_back("x-amz-checksum-mode", "ENABLED");
+  if (wanted.etag.empty()) headers.emplace_back("x-amz-checksum-mode", "ENABLED");
   if (target.is_requester_paying) headers.emplace_back(payer_header, "requester");
   if (!target.expected_owner.empty()) headers.emplace_back(owner_header, target.expected_owner);
   Fields query;
-  if (!target.version_id.empty()) query.emplace_back("versionId", target.version_id);
+  const std::string& id = target.version_id.empty() ? wanted.id : target.version_id;
+  if (!id.empty()) query.emplace_back("versionId", id);
   return store.request(range ? "GET" : "HEAD", target.key, std::move(query), std::move(headers));
 }
 
@@ -85,8 +86,8 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
     return content::Subject::changed_by(config.bucket, key);
   };
   source.request = [&store, target](const std::optional<RangeSpec>& range,
-                                    const std::string& etag) {
-    return object_request(store, target, range, etag);
+                                    const WantedVersion& wanted) {
+    return object_request(store, target, range, wanted);
   };
   return shared.counted(std::move(source));
 }

@@ -121,6 +121,8 @@ class AzureRead {
     if (head->content_length == 0U && iequals(head->header("x-ms-meta-hdi_isfolder"), "true"))
       co_return refuse(azure_error(404, ""));
     rename_metadata(head->headers, "x-ms-meta-");
+    if (std::string id(head->header("x-ms-version-id")); !id.empty())
+      head->headers.emplace_back("x-amz-version-id", std::move(id));
     std::erase_if(head->headers,
                   [](const auto& field) { return to_lower(field.first).starts_with("x-ms-"); });
     co_return head;

@@ -18,7 +18,7 @@ from harness.cases import case, expect, expect_copies, expect_equal
 from harness.datasets.cloud_stores import SECRET, Azurite, MockGcs
 from harness.image import MIB
 from harness.mock_registry import Response
-from harness.objects import BACKED, Store, idle_nodes, s3, tool, write_private
+from harness.objects import BACKED, Store, idle_nodes, s3, tool, wait_cached, write_private
 from harness.operations.commands import run
 from harness.s3_client import error_code, path_of, texts
 
@@ -139,6 +139,19 @@ def add_cases(name, kind):
             answer = client.request(method, path_of(BACKED, "key"), query, body=b"")
             expect(answer.status == 403 and b"read-only" in answer.body, f"{method}: {answer.status} {answer.body}")
         expect_kept_secret(node, store.identity.issued)
+
+    @case(f"{name}: with versioning, a response ends in its version although that was overwritten")
+    def _(context):
+        store = kind(context.scratch)
+        store.keeps_versions = True
+        [node] = start_readers(context, store, 1, backed={"instance_role": True, "revalidate": "never"})
+        old = store.put("key", os.urandom(28 * MIB))
+        expect(s3(node).read(BACKED, "key", {"Range": f"bytes=0-{8 * MIB - 1}"}) == old[:8 * MIB], "the start of the old version")
+        wait_cached(node, 8 * MIB)
+        expect(store.body_bytes() < len(old), "the node has all of the old version, so this case shows nothing")
+        new = store.put("key", os.urandom(MIB))
+        expect(s3(node).read(BACKED, "key") == old, "the response that began in the old version")
+        expect(s3(node).read(BACKED, "key") == new, "the next response")
 
 
 add_cases("GCS", MockGcs)

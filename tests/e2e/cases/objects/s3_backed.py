@@ -9,6 +9,7 @@ import threading
 import time
 
 from harness.cases import case, expect, expect_equal
+from harness.datasets.meter import enable_versioning
 from harness.image import MIB
 from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index, write_private
 from harness.process import wait_for
@@ -82,6 +83,27 @@ def _(context):
     expect({etag_of(old): old, etag_of(new): new}[etag].startswith(body), f"{len(body)} bytes are not those of {etag}")
     expect(client.read(BACKED, "key") == new, "the retry gets the new version")
     expect_equal(client.get(BACKED, "key", {**byte_range(32 * MIB, MIB), "If-Match": etag_of(old)}).status, 412, "If-Match")
+
+
+@case("a response from a versioned store ends in its version, although that was overwritten or deleted")
+def _(context):
+    store = Store(context.scratch)
+    enable_versioning(store)
+    node = start_nodes(context, 1, store, NEVER).nodes[0]
+    client = s3(node)
+    for count, (key, new) in enumerate((("overwritten", os.urandom(MIB)), ("deleted", None)), 1):
+        old = store.put(key, os.urandom(40 * MIB + count))
+        before = store.relay.sent_bytes()
+        expect(client.read(BACKED, key, byte_range(0, 8 * MIB)) == old[:8 * MIB], "the start of the old version")
+        wait_cached(node, count * 8 * MIB)
+        expect(store.relay.sent_bytes() - before < len(old), "the node has all of the old version, so this case shows nothing")
+        if new:
+            store.put(key, new)
+        else:
+            store.direct.delete(store.bucket, key)
+        expect(read_until_cut(client, key) == (200, etag_of(old), old, True), f"the response whose object was {key}")
+        answer = client.get(BACKED, key)
+        expect(answer.body == new if new else answer.status == 404, f"the next read of the object that was {key}")
 
 
 @case("readers on two nodes never get mixed versions while an object is overwritten, and see the last after revalidate")

@@ -100,6 +100,8 @@ class CloudStore(MockRegistry):
     def __init__(self, scratch):
         super().__init__(scratch)
         self.identity = MockIdentity(scratch)
+        self.keeps_versions = False
+        self._versions = {}
 
     def body_bytes(self):
         return sum(request.sent for request in list(self.requests))
@@ -119,6 +121,8 @@ class MockGcs(CloudStore):
             "ETag": f'"{hashlib.md5(content).hexdigest()}"', "Last-Modified": "Mon, 01 Jan 2024 00:00:00 GMT",
             "x-goog-generation": str(time.time_ns() // 1000), "x-goog-stored-content-length": str(len(content)),
             "x-goog-stored-content-encoding": "identity", "x-goog-meta-color": "red"}
+        if self.keeps_versions:
+            self._versions[self._objects[key][1]["x-goog-generation"]] = self._objects[key]
         return content
 
     def serve(self, request):
@@ -132,6 +136,11 @@ class MockGcs(CloudStore):
         if key not in self._objects:
             return s3_error(404, "NoSuchKey")
         content, headers = self._objects[key]
+        [generation] = request.query.get("generation", [headers["x-goog-generation"]])
+        if generation != headers["x-goog-generation"]:
+            if generation not in self._versions:
+                return s3_error(404, "NoSuchKey")
+            content, headers = self._versions[generation]
         if request.headers.get("if-match", headers["ETag"]) != headers["ETag"]:
             return s3_error(412, "PreconditionFailed")
         if request.headers.get("range", "").startswith("bytes=-"):
@@ -183,6 +192,10 @@ class Azurite(CloudStore):
 
     def put(self, key, content):
         self._create("/" + urllib.parse.quote(key), {"x-ms-blob-type": "BlockBlob", "x-ms-meta-color": "red"}, content)
+        if self.keeps_versions:
+            # Azurite has no versioning. A snapshot is alike: its id is a time, and it keeps the blob's ETag.
+            snapshot = self._create(f"/{urllib.parse.quote(key)}?comp=snapshot", {})
+            self._versions[snapshot["etag"]] = snapshot["x-ms-snapshot"]
         return content
 
     def sas(self):
@@ -199,12 +212,16 @@ class Azurite(CloudStore):
             if authorization not in self.identity.valid:
                 return s3_error(401, "InvalidAuthenticationInfo", {"x-ms-error-code": "InvalidAuthenticationInfo"})
             target = target.replace("maxresults=1000", f"maxresults={self.page_entries}")
-        return self._ask(request.method, target, request.headers)
+        response = self._ask(request.method, target.replace("versionid=", "snapshot="), request.headers)
+        if version := self._versions.get({name.lower(): value for name, value in response.headers.items()}.get("etag")):
+            response.headers["x-ms-version-id"] = version
+        return response
 
     def _create(self, suffix, headers, content=b""):
         response = self._ask("PUT", f"/{self.account}/{BACKED}{suffix}",
                              {"Authorization": "Bearer " + new_token(), "x-ms-version": "2021-12-02", **headers}, content)
         expect_equal(response.status, 201, f"Azurite: {response.body}")
+        return {name.lower(): value for name, value in response.headers.items()}
 
     def _ask(self, method, target, headers, body=None):
         connection = http.client.HTTPSConnection(*self._address, context=self._tls, timeout=120)
