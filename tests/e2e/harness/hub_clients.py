@@ -103,7 +103,7 @@ class HubClient:
 
     def wait_for_partial_file(self, size=8 * MIB):
         cache = pathlib.Path(self.home, ".cache/huggingface/hub")
-        process.wait_for(lambda: any(path.stat().st_size >= size for path in cache.glob("models--*/blobs/*.incomplete")),
+        process.wait_for(lambda: max(process.file_sizes(cache.glob("models--*/blobs/*.incomplete")), default=0) >= size,
                          60, "the client has written a part")
 
     def expect_snapshots(self, *repos, revision="main"):

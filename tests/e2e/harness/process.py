@@ -35,6 +35,13 @@ def wait_for(condition, deadline, what, every=0.02):
         time.sleep(every)
 
 
+def file_sizes(paths):
+    """The sizes of those files that still exist. A running program may rename one after it was listed."""
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError):
+            yield os.path.getsize(path)
+
+
 def end_in_order():
     """Whoever is told to stop leaves its `with` blocks first: no process, namespace or file stays behind."""
     def stop(number, _frame):

@@ -12,7 +12,7 @@ from harness.cluster import program
 from harness.hub_clients import VERSIONS, HubClient, hashes_in, hashes_of, model_files, snapshot_call
 from harness.image import MIB
 from harness.mock_hub import Lfs, MockHub, Request, Response
-from harness.process import wait_for
+from harness.process import file_sizes, wait_for
 
 FICLONE = 0x40049409
 
@@ -218,7 +218,7 @@ def _(context):
     hub.hold_after(MIB)
     run = context.scratch.start("get", [*user.command, "hf:org/model", "-o", user.home / "killed"],
                                 env={"HF_HUB_DISABLE_IMPLICIT_TOKEN": "1"})
-    wait_for(lambda: any(path.stat().st_size == MIB for path in user.home.glob(".killed*/*")), 20, "the first part")
+    wait_for(lambda: MIB in file_sizes(user.home.glob(".killed*/*")), 20, "the first part")
     run.kill()
     hub.release()
     expect(not (user.home / "killed").exists(), "the directory appeared")

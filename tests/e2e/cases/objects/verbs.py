@@ -10,7 +10,7 @@ from harness.cases import case, expect, expect_equal
 from harness.cluster import program
 from harness.image import MIB
 from harness.objects import BACKED, LOCAL, STORE_KEYS, Store, create_local_bucket, idle_nodes, s3, start_nodes
-from harness.process import wait_for
+from harness.process import file_sizes, wait_for
 from harness.s3_client import path_of
 
 SIGNED_FOR_STORE = {"AWS_ACCESS_KEY_ID": STORE_KEYS.access, "AWS_SECRET_ACCESS_KEY": STORE_KEYS.secret}
@@ -110,7 +110,7 @@ def _(context):
     def break_off():
         store.relay.hold(MIB)
         with subprocess.Popen([*shell.command, *direct], env=SIGNED_FOR_STORE, cwd=shell.home) as run:
-            wait_for(lambda: any(part.stat().st_size > MIB // 2 for part in shell.home.rglob("*.part")), 20, "a part")
+            wait_for(lambda: any(size > MIB // 2 for size in file_sizes(shell.home.rglob("*.part"))), 20, "a part")
             run.kill()
         store.relay.hold(None)
 

@@ -14,7 +14,7 @@ from harness.objects import BACKED, Store, start_nodes
 from harness.operations.commands import cached, finish, run, start
 from harness.operations.job_sources import JobSource
 from harness.operations.trees import write_tree
-from harness.process import wait_for
+from harness.process import file_sizes, wait_for
 
 
 def start_source(context, kind, config, holder_count=1):
@@ -57,7 +57,7 @@ def _(context):
     (first, _), (second, _) = source.add(28 * MIB, 56), source.add(28 * MIB, 4)
     warm = start(context, node, "warm", first)
     data = pathlib.Path(node.config["node"]["data_dir"])
-    wait_for(lambda: sum(blob.stat().st_size for blob in data.glob("blobs/*/*/*")) > 5 * MIB, 60, "the warm holds room")
+    wait_for(lambda: sum(file_sizes(data.glob("blobs/*/*/*"))) > 5 * MIB, 60, "the warm holds room")
     run(node, "warm", "--pin", second)
     finish(warm)
 
