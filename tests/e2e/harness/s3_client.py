@@ -102,6 +102,7 @@ class S3Client:
             connection = http.client.HTTPConnection(self._host, timeout=self._timeout)
         with contextlib.closing(connection):
             sent = self.signed_headers(method, path, query, headers) if self.keys else headers or {}
+            connection.connect()  # not in the block below: after a reset here there is no socket to read from
             # A server may refuse a request and close the connection before it has read the body.
             with contextlib.suppress(BrokenPipeError, ConnectionResetError):
                 connection.request(method, path + ("?" + canonical_query(query) if query else ""), body, sent)
