@@ -76,4 +76,4 @@ class HubFile(_Content):
 
 
 def expect_at_most(found, most, what):
-    expect(found <= most, f"{what}: {found}, expected at most {most:.0f}")
+    expect(found <= most, f"{what}: {found}, expected at most {most:.10g}")
