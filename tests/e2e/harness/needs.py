@@ -9,6 +9,7 @@ import shutil
 _APT_PROGRAMS = {"buildah", "containerd", "ctr", "docker-registry", "ip", "mount", "nft", "nsenter", "runc", "setpriv", "ss",
                  "taskset", "tc", "unshare", "/usr/bin/curl"}
 _CAP_NET_ADMIN, _CAP_SYS_ADMIN = 12, 21
+IS_SANITIZED = "WAGGLE_SANITIZED" in os.environ
 
 
 class Skip(Exception):
@@ -23,6 +24,12 @@ def lacks(program):
 def needs_programs(*programs):
     if missing := list(filter(lacks, programs)):
         raise Skip(f"needs {', '.join(missing)}, which the conda environment lacks")
+
+
+def needs_no_leak_check():
+    """For the programs that this case starts. LeakSanitizer stops their threads with ptrace when they exit.
+    That fails under strace, and waits for a thread that hangs in a file system."""
+    os.environ["LSAN_OPTIONS"] = "detect_leaks=0"
 
 
 def needs_root():

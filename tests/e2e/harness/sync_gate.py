@@ -1,11 +1,11 @@
 """A slow disk without timing: chosen fsync() calls of a daemon wait until the case lets them go on."""
 
 import contextlib
-import os
 import pathlib
 
 from .cases import Skip
 from .cluster import program
+from .needs import IS_SANITIZED
 from .process import wait_for
 
 
@@ -13,7 +13,7 @@ class SyncGate:
     """Start the node with `environment`."""
 
     def __init__(self, node):
-        if os.environ.get("WAGGLE_SANITIZED"):
+        if IS_SANITIZED:
             raise Skip("no library can be preloaded before the sanitizer's runtime")
         self._file = pathlib.Path(node.home, "sync-gate")
         self.environment = {"LD_PRELOAD": program("tests/slow_sync/sync_gate.so"), "SYNC_GATE": str(self._file)}

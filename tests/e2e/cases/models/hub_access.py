@@ -11,6 +11,7 @@ from harness.hub_clients import bearer, expect_snapshot, file_url, model_files, 
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.namespace import enter_private_network
+from harness.needs import IS_SANITIZED
 from harness.process import wait_for
 
 
@@ -98,7 +99,7 @@ def _(context):
 
     tokens = callers, nodes_own, wrong
     # Gossip is encrypted, so the place to look for what it carried is its receiver's memory.
-    expect(memory_holds(first, nodes_own) or "WAGGLE_SANITIZED" in os.environ, "the search finds nothing")
+    expect(memory_holds(first, nodes_own) or IS_SANITIZED, "the search finds nothing")
     expect(not any(memory_holds(second, token) for token in tokens), "a token reached the second node")
     places = {f"{node.name}{path}": http_get(node.ops + path).body
               for node in cluster.nodes for path in ("/metrics", "/api/v1/status", "/api/v1/blobs")}

@@ -23,12 +23,11 @@ from harness.hub_clients import (
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
+from harness.needs import IS_SANITIZED
 from harness.operations.commands import run
 from harness.process import wait_for
 
 EXTENT = 16 * MIB
-# Under sanitizers the programs are so slow that they take each other for stalled, and fetch twice.
-IS_SANITIZED = "WAGGLE_SANITIZED" in os.environ
 
 
 def sharded_model(hub, shard_count, shard_bytes):
@@ -39,6 +38,7 @@ def sharded_model(hub, shard_count, shard_bytes):
 def expect_egress(hub, repo, factor_max):
     factor = hub.file_bytes() / repo.size()
     print(f"  the Hub sent {factor:.4f} times the model")
+    # Under sanitizers the programs are so slow that they take each other for stalled, and fetch twice.
     if not IS_SANITIZED:
         expect_copies(factor, "the model", factor_max)
 

@@ -13,6 +13,7 @@ from harness.hub_clients import (
 )
 from harness.hub_content import Lfs
 from harness.mock_hub import MockHub
+from harness.needs import IS_SANITIZED
 from harness.operations.commands import run
 
 NAME = "sentence-transformers/all-MiniLM-L6-v2"
@@ -56,7 +57,7 @@ def _(context):
     hub, repo = hub_with_model(context)
     for job in [in_background(download_and_load, context, node) for node in context.cluster(hub, 3, hub.config()).nodes]:
         job.result()
-    expect(hub.file_bytes() < 2 * repo.size() or "WAGGLE_SANITIZED" in os.environ, "the nodes did not share it")
+    expect(hub.file_bytes() < 2 * repo.size() or IS_SANITIZED, "the nodes did not share it")
 
 
 @case("transformers loads its configuration and tokenizer, and again on another node without the Hub")

@@ -5,10 +5,11 @@ import itertools
 import os
 import signal
 
-from harness.cases import alone, case, expect, expect_equal
+from harness.cases import Skip, alone, case, expect, expect_equal
 from harness.clients import Skopeo, http_get
 from harness.connections import Crowd, Read, limit_descriptors, need_descriptors
 from harness.image import MIB
+from harness.needs import IS_SANITIZED
 from harness.objects import BACKED, LOCAL, Store, create_local_bucket, idle_nodes, peak_memory_bytes, s3, start_nodes
 from harness.process import wait_for
 
@@ -81,7 +82,8 @@ def _(context):
 def _(context):
     peak = peak_memory_bytes(read_on_all(context, 10_000)) / MIB
     print(f"  peak memory with 10,000 connections: {peak:.0f} MiB")
-    expect(peak < 256, f"peak memory: {peak:.0f} MiB")
+    if not IS_SANITIZED:  # AddressSanitizer pads every allocation
+        expect(peak < 256, f"peak memory: {peak:.0f} MiB")
 
 
 @case("busy S3 connections beyond the limit get 503, and the other ports keep working")
@@ -136,12 +138,15 @@ def _(context):
         each = (peak_memory_bytes(node) - before) / 1200 / 1024
         print(f"  {'with' if tls else 'without'} TLS: {each:.1f} KiB for each idle connection; {dict(outcomes)}")
         expect_equal(dict(outcomes), {"correct": 1200}, "reads")
-        expect(each < (48 if tls else 16), f"{each:.0f} KiB for each idle connection")
+        if not IS_SANITIZED:  # AddressSanitizer pads every allocation
+            expect(each < (48 if tls else 16), f"{each:.0f} KiB for each idle connection")
         node.stop()
 
 
 @case("a node that has run out of descriptors answers new S3 connections with 503, and recovers")
 def _(context):
+    if IS_SANITIZED:
+        raise Skip("UndefinedBehaviorSanitizer opens a pipe to check an object's type, and reports an error if it cannot")
     node = start_nodes(context, 1).nodes[0]
 
     def is_refused():

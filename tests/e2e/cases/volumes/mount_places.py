@@ -8,6 +8,7 @@ import subprocess
 from cases.publications.publish_users import start_with_users
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import hashes_in, hashes_of, model_files
+from harness.needs import needs_no_leak_check
 from harness.operations.commands import finish, restart, run, run_json, start
 from harness.operations.hanging_fuse import HangingFuse
 from harness.process import wait_for
@@ -30,6 +31,7 @@ class View:
 
 @case("a hung file system holds up only its own mounts, and neither a stop nor a start")
 def _(context):
+    needs_no_leak_check()
     _, repo, (node,) = start_with_model(context)
     root = context.scratch.dir("n1", "models")
     fuse = HangingFuse(context.scratch, context.scratch.dir("n1", "models", "a home"))

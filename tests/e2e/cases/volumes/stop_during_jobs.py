@@ -11,6 +11,7 @@ from harness.cluster import merged
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
+from harness.needs import needs_no_leak_check
 from harness.objects import BACKED, LOCAL, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3
 from harness.operations.commands import start
 from harness.operations.trees import write_tree
@@ -30,6 +31,7 @@ def wait_for_bytes(node, job_count):
 def _(context):
     if not shutil.which("strace"):
         raise Skip("run dev.d/setup.sh trace")
+    needs_no_leak_check()
     hub, weights = MockHub(context.scratch), os.urandom(64 * MIB)
     hub.add("org/model", {"weights": Lfs(weights)})
     source = write_tree(context.scratch.dir("source"), {"weights": weights})

@@ -9,7 +9,7 @@ import subprocess
 from ..cases import Skip
 from ..cluster import ROOT, program
 from ..image import MIB
-from ..needs import needs_mounts
+from ..needs import IS_SANITIZED, needs_mounts
 from .replicas import data_dir
 
 DAY = 86_400
@@ -18,7 +18,7 @@ _SHIM = "tests/machine_faults/machine_faults.so"
 
 def can_preload():
     """No library can be preloaded before the sanitizer's runtime."""
-    return not os.environ.get("WAGGLE_SANITIZED")
+    return not IS_SANITIZED
 
 
 def _shim():
