@@ -182,13 +182,15 @@ struct RelayStripe {
   /// A frame that the group brought behind a gap. @return whether it is new
   bool keep_ahead(std::uint32_t at, std::uint32_t bytes, std::uint32_t length) {
     const bool is_whole = at % frame_bytes == 0 && bytes == std::min(frame_bytes, length - at);
-    if (!is_whole || has_ahead(at)) return false;
-    ahead |= 1U << (at / frame_bytes);
+    if (!is_whole || ahead_bit(at) == 0 || has_ahead(at)) return false;
+    ahead |= ahead_bit(at);
     lost_until = std::max(lost_until, at);
     return true;
   }
-  [[nodiscard]] bool has_ahead(std::uint32_t at) const {
-    return ((ahead >> (at / frame_bytes)) & 1U) != 0;
+  [[nodiscard]] bool has_ahead(std::uint32_t at) const { return (ahead & ahead_bit(at)) != 0; }
+  /// 0 beyond the 32 frames that `ahead` covers. A stripe can be longer.
+  [[nodiscard]] static std::uint32_t ahead_bit(std::uint32_t at) {
+    return at / frame_bytes < 32 ? 1U << (at / frame_bytes) : 0;
   }
   [[nodiscard]] const Feeder* feeder(SessionId session) const {
     for (const Feeder& feeder : feeders) {
