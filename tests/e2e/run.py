@@ -14,7 +14,6 @@ sys.path.insert(0, HERE)
 from harness.case_lists import listed_names  # noqa: E402
 from harness.cases import CASES  # noqa: E402
 from harness.cluster import ROOT  # noqa: E402
-from harness.needs import IS_SANITIZED  # noqa: E402
 from harness.process import end_in_order  # noqa: E402
 from harness.runner import run_cases  # noqa: E402
 
@@ -25,8 +24,7 @@ def load_cases():
     return CASES
 
 
-# Ends a case that hangs. Sanitized programs need up to twelve times the CPU time.
-CASE_SECONDS_MAX = 960 if IS_SANITIZED else 240
+CASE_SECONDS_MAX = 240
 
 
 def default_jobs():
