@@ -32,6 +32,11 @@ def needs_no_leak_check():
     os.environ["LSAN_OPTIONS"] = "detect_leaks=0"
 
 
+def needs_preload():
+    if IS_SANITIZED:
+        raise Skip("no library can be preloaded before the sanitizer's runtime")
+
+
 def needs_root():
     if os.geteuid() != 0:
         raise Skip("needs root")

@@ -3,9 +3,8 @@
 import contextlib
 import pathlib
 
-from .cases import Skip
 from .cluster import program
-from .needs import IS_SANITIZED
+from .needs import needs_preload
 from .process import wait_for
 
 
@@ -13,8 +12,7 @@ class SyncGate:
     """Start the node with `environment`."""
 
     def __init__(self, node):
-        if IS_SANITIZED:
-            raise Skip("no library can be preloaded before the sanitizer's runtime")
+        needs_preload()
         self._file = pathlib.Path(node.home, "sync-gate")
         self.environment = {"LD_PRELOAD": program("tests/slow_sync/sync_gate.so"), "SYNC_GATE": str(self._file)}
 

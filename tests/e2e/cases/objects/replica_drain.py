@@ -3,7 +3,7 @@
 import concurrent.futures
 import os
 
-from harness.buckets.machine_faults import can_preload
+from harness.needs import needs_preload
 from harness.buckets.replicas import (
     ONE_REPLICA,
     TIMEOUT,
@@ -25,7 +25,7 @@ from harness.buckets.replicas import (
     wait_members,
     wait_replicated,
 )
-from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.cases import case, expect, expect_equal, long_case
 from harness.cluster import program
 from harness.image import MIB
 from harness.objects import idle_nodes
@@ -100,8 +100,7 @@ def _(context):
 
 @case("on a slow disk, drain ends only when the mark for uninstallers is written")
 def _(context):
-    if not can_preload():
-        raise Skip("no library can be preloaded before the sanitizer's runtime")
+    needs_preload()
     *_, node = nodes = start_bucket(context, 3).nodes
     stop([node])
     node.start({"LD_PRELOAD": program("tests/slow_sync/slow_sync.so")})

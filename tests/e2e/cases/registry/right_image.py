@@ -6,12 +6,12 @@ import subprocess
 import threading
 import time
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get, http_pull, http_request
 from harness.cluster import program
 from harness.mock_pulls import ask, containerd_behind, log_lines, mock_with_image, new_image, resolved
 from harness.mock_registry import ODDITIES, BasicAuth, MockRegistry, Response, TokenAuth, basic, error, redirect
-from harness.needs import IS_SANITIZED
+from harness.needs import needs_preload
 from harness.process import wait_for
 
 CHALLENGE = {"ops": {"expose": "all"}, "mirror": {"access": "challenge"}}
@@ -132,8 +132,7 @@ def _(context):
 
 @case("a later observation of a tag wins over one from a node whose clock is a day ahead")
 def _(context):
-    if IS_SANITIZED:
-        raise Skip("no library can be preloaded before the sanitizer's runtime")
+    needs_preload()
     registry, old = mock_with_image(context)
     cluster = context.idle_cluster(registry, 3)
     ahead, observer, bystander = cluster.nodes

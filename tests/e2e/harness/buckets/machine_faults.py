@@ -9,16 +9,11 @@ import subprocess
 from ..cases import Skip
 from ..cluster import ROOT, program
 from ..image import MIB
-from ..needs import IS_SANITIZED, needs_mounts
+from ..needs import needs_mounts, needs_preload
 from .replicas import data_dir
 
 DAY = 86_400
 _SHIM = "tests/machine_faults/machine_faults.so"
-
-
-def can_preload():
-    """No library can be preloaded before the sanitizer's runtime."""
-    return not IS_SANITIZED
 
 
 def _shim():
@@ -38,8 +33,7 @@ class FaultyMachine:
     _CLOCK_OFFSET, _FAILED_READS_MAX, _FAILED_READS = range(3)
 
     def __init__(self, node):
-        if not can_preload():
-            raise Skip("no library can be preloaded before the sanitizer's runtime")
+        needs_preload()
         self.node = node
         self._path = os.path.join(node.home, "machine-faults")
         with open(self._path, "w+b") as file:
