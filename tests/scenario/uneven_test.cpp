@@ -208,6 +208,25 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.35);
   }
 
+  TEST_CASE("a slow node stops its request when a faster one has finished between two statuses") {
+    for (const std::uint64_t seed : sim::seeds(8)) {
+      CAPTURE(seed);
+      UnevenJob job(3, 1, 0, seed);
+      job.plan.blob_bytes = 4 * limits::MiB;
+      job.plan.healthy_rate = job.plan.origin_rate = 250e6;
+      for (sim::JobNode& node : job.plan.nodes) {
+        node.rate = job.plan.healthy_rate;
+        node.ranges = {{0, job.plan.blob_bytes}};
+        node.start = 100ms;
+      }
+      job.slow_first(0.005);
+      for (sim::JobNode& node : job.plan.nodes)
+        node.stated_rate = static_cast<std::uint64_t>(node.rate);
+      job.run();
+      CHECK(job.result.origin_bytes <= job.plan.blob_bytes * 5 / 4);
+    }
+  }
+
   TEST_CASE("a slow node goes on fetching if the faster ones have no credential") {
     UnevenJob job(3, 1, 0);
     job.slow_first(0.4);

@@ -16,14 +16,15 @@ void FetchHandover::update(TimePoint now) {
   if (readers_.are_partial() || blob_.is_recovering() || blob_.is_proven() ||
       upstream_.lacks_ranges() || requests_.window().has_quota(now))
     return;
-  bool has_faster = false, faster_fetches = false, earlier_fetches = false;
+  bool has_faster = false, faster_fetches = false, faster_finished = false, earlier_fetches = false;
   for (const auto& [node, candidate] : candidates_.all()) {
     const NodeStatus& other = board.of(node);
+    if (candidates_.is_excluded(now, node) || !candidates_.is_in_reach(node)) continue;
+    const bool is_faster = board.own().is_slow && is_clearly_faster(other.rate, board.own().rate);
+    faster_finished = faster_finished || (is_faster && candidate.holder && candidate.was_wanter);
     if (candidate.holder || candidates_.partial().contains(node) ||
-        candidates_.is_excluded(now, node) || !candidates_.is_in_reach(node) ||
         (board.has_waves() && !other.place))
       continue;
-    const bool is_faster = board.own().is_slow && is_clearly_faster(other.rate, board.own().rate);
     has_faster = has_faster || is_faster;
     if (!other.is_fetching) continue;
     faster_fetches = faster_fetches || is_faster;
@@ -34,7 +35,9 @@ void FetchHandover::update(TimePoint now) {
     held_.offer_all(now);
   }
   is_offering_ = offered_at_ > now - handover_time;
-  if (faster_fetches && !handed_over_at_ && !held_.to_fetch().empty()) {
+  // Statuses are 100 ms apart, so a short fetch may appear in none of them.
+  const bool is_taken_over = faster_fetches || (offered_at_ && faster_finished);
+  if (is_taken_over && !handed_over_at_ && !held_.to_fetch().empty()) {
     handed_over_at_ = now;
     requests_.cancel_if(now, [](const SwarmFetch& fetch) { return fetch.is_open(); });
     for (const auto& response : requests_.responses().open())
