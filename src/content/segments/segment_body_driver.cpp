@@ -128,9 +128,19 @@ void SegmentBody::open_slot(Slot& slot) {
   start<bool>(executor_, locate_segment(fetches_, object_, index),
               [this, index](const Result<bool>&) {
                 const auto located = std::ranges::find(slots_, index, &Slot::index);
-                if (located != slots_.end()) open_reader(*located);
+                if (located != slots_.end()) located->is_located = true;
+                open_located();
                 wake();
               });
+}
+
+// Lookups end in any order, but swarms turn to the origin in the order in which they were opened.
+void SegmentBody::open_located() {
+  for (Slot& slot : slots_) {
+    if (!slot.is_locating) continue;
+    if (!slot.is_located) return;
+    open_reader(slot);
+  }
 }
 
 ByteRange SegmentBody::wanted_of(const Slot& slot) const {

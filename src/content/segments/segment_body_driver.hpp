@@ -47,7 +47,8 @@ class SegmentBody final : public content::BlobReader {
     std::optional<content::Piece> piece;
     std::shared_ptr<SegmentFetch> fetch;
     std::unique_ptr<PieceReader> reader;  ///< without one it is read directly
-    bool is_locating = false;             ///< the directory is being asked for it
+    bool is_locating = false;             ///< it waits for the directory, or for earlier slots
+    bool is_located = false;              ///< the directory has answered
     bool is_ahead = false;                ///< as its reader was told
     bool has_tried_holders = false;
     unsigned fetches_left = 0;
@@ -65,6 +66,7 @@ class SegmentBody final : public content::BlobReader {
   /// @param first  from there to the range's end is still to be fetched
   [[nodiscard]] content::OriginAdvice advise(std::uint64_t first) const;
   void open_slot(Slot& slot);
+  void open_located();
   /// Opens the best source that has not failed yet, if any.
   void open_reader(Slot& slot);
   /// The slot's unread part and what is read ahead of it, as a range of the object.

@@ -85,3 +85,15 @@ def _(context):
         expect(len(rest) < SEGMENT - EARLY and read.content.startswith(rest, EARLY), f"{node.name} mixed two versions")
         expect_equal(complete_blobs(node), [], f"{node.name}'s segments")
     expect(s3(read.cluster.nodes[1]).read(BACKED, "key") == newer, "the next read")
+
+
+@case("a read fetches its segments in order, whichever of their directory lookups ends first")
+def _(context):
+    store = Store(context.scratch)
+    content = os.urandom(8 * SEGMENT)
+    for node in start_nodes(context, 3, store, {"upstream": {"in_flight_per_host": 1}}).nodes:
+        store.put(node.name, content)
+        before = len(store.relay.requests)
+        expect(s3(node).read(BACKED, node.name) == content, "the object")
+        offsets = [int(each.range.removeprefix("bytes=").partition("-")[0]) for each in store.relay.requests[before:]]
+        expect_equal(list(dict.fromkeys(offset // SEGMENT for offset in offsets)), list(range(8)), "the order of the segments")
