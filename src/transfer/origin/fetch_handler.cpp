@@ -101,7 +101,11 @@ bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   // The claims stay while other requests deliver, and through a pause that the whole cluster keeps.
   const Duration pause = end.retry_after.value_or(Duration());
   const bool is_brief = !end.was_sent && upstream_.is_brief(pause);
-  const bool has_others = requests_.open_count() > 0 || !requests_.responses().open().empty();
+  // The other requests of an object belong to the swarms of its other segments.
+  const bool has_siblings =
+      is_throttled && end.was_sent && blob_.is_provisional() && window.limits_connections(now);
+  const bool has_others =
+      has_siblings || requests_.open_count() > 0 || !requests_.responses().open().empty();
   // A client that fell back would meet the same quota, which this node may even have used up.
   const bool awaits_quota =
       is_throttled && end.is_quota &&

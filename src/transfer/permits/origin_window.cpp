@@ -193,8 +193,7 @@ bool OriginWindow::is_sole_request_ending() const {
 }
 
 std::size_t OriginWindow::requests_max(TimePoint now) const {
-  const bool is_refusing = refused_above_ && limit_.is_capped(now);
-  return std::min<std::size_t>(requests_max_, is_refusing ? *refused_above_ : SIZE_MAX);
+  return std::min<std::size_t>(requests_max_, limits_connections(now) ? *refused_above_ : SIZE_MAX);
 }
 
 bool OriginWindow::admits_blob(TimePoint now, std::uint64_t buffer_bytes,

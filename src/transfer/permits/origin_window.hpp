@@ -92,6 +92,10 @@ class OriginWindow {
   [[nodiscard]] bool has_spent(TimePoint now) const { return now < spent_until_; }
   /// True if the origin has lately refused a request although few were open: it counts requests.
   [[nodiscard]] bool has_quota(TimePoint now) const { return now < quota_until_; }
+  /// True if it has lately refused a request while many were open. The next starts when one ends.
+  [[nodiscard]] bool limits_connections(TimePoint now) const {
+    return refused_above_ && limit_.is_capped(now);
+  }
   /// True if one request brings `bytes` sooner than a search for the best number of requests would.
   [[nodiscard]] bool is_one_request_quicker(std::uint64_t bytes) const;
   /// The time to a response header; zero before the first.

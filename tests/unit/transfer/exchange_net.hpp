@@ -63,6 +63,7 @@ struct Origin {
       0;                          ///< by its number, from 1 on: its body takes 100 times as long
   std::set<std::size_t> refused;  ///< nodes that get 401
   std::optional<RequestQuota> quota{};
+  std::optional<std::ptrdiff_t> refuses_above{};  ///< a node's further requests get 429
 };
 
 /// How long a link is busy.

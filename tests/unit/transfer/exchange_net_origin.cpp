@@ -21,16 +21,21 @@ void Net::carry(Node& node, StartFetch command) {
 void Net::start_fetch(Node& node, const StartFetch& command) {
   const auto it = node.fetches.find(command.fetch);
   if (it == node.fetches.end() || it->second.canceled) return;
+  FetchEnd refusal{.kind = FetchEnd::Kind::throttled, .retry_after = {}, .is_quota = true};
+  const auto refuse = [&] {
+    node.fetches.erase(it);
+    node.exchange->fetch_ended(now_, command.fetch, refusal);
+    pump(node);
+  };
+  const auto is_served = [](const auto& entry) { return entry.second.next < entry.second.end; };
+  if (std::ranges::count_if(node.fetches, is_served) == origin_.refuses_above) return refuse();
   if (auto& quota = origin_.quota; quota && !command.continues) {
     quota->left += to_seconds(now_ - quota->updated) / to_seconds(quota->period);
     quota->updated = now_;
     if (quota->left < 1) {
-      FetchEnd end{.kind = FetchEnd::Kind::throttled, .retry_after = {}, .is_quota = true};
       if (quota->tells_wait)
-        end.retry_after = from_seconds((1 - quota->left) * to_seconds(quota->period));
-      node.fetches.erase(it);
-      node.exchange->fetch_ended(now_, command.fetch, end);
-      return pump(node);
+        refusal.retry_after = from_seconds((1 - quota->left) * to_seconds(quota->period));
+      return refuse();
     }
     --quota->left;
   }

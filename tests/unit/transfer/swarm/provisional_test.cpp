@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <vector>
+
 using namespace waggle;
 using namespace waggle::transfer;
 using namespace waggle::transfer::testing;
@@ -96,6 +98,21 @@ TEST_SUITE("transfer/provisional") {
     CHECK(net.origin().requests == 1);
     CHECK_FALSE(net.exchange(0).swarms().back().size);
     CHECK(net.run_until([&] { return net.is_complete(0, next); }, 10s));
+  }
+
+  TEST_CASE("segments that exceed the origin's connections start as soon as others end") {
+    constexpr std::uint64_t connections = 8;
+    constexpr std::uint64_t size = 8 * limits::MiB;  // takes one second
+    Net net({.connection_rate = size, .upstream_in_blocks = true});
+    net.origin().refuses_above = connections;
+    std::vector<Blob> segments;
+    for (std::uint64_t i = 0; i < 2 * connections; ++i) {
+      segments.push_back(net.make_blob(size - i));
+      net.read_segment(0, net.stand_in_for(segments.back()), i > 0);
+    }
+    net.run_for(2500ms);
+    CHECK(net.origin().requests > segments.size());
+    for (const Blob& segment : segments) CHECK(net.is_complete(0, segment));
   }
 
   TEST_CASE_FIXTURE(SegmentCluster, "nodes with a low rate limit share only with each other") {
