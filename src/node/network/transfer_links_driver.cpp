@@ -309,14 +309,14 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
     if (crec_checker_ && !crec_checker_->knows(header.tag)) {
       if (const auto status = exchange.status(buffer->swarm)) crec_checker_->learn(status->key);
     }
-    // A copy, so that a few new bytes do not keep a whole frame in memory.
-    if (buffer->skip > 0)
-      data[0] = transfer::SharedBytes::copy_of(data[0].view.subspan(buffer->skip));
-    std::uint32_t offset = header.offset + buffer->skip;
-    for (std::size_t i = 0; i < data.size(); ++i, offset += transfer::block_bytes) {
+    for (std::uint32_t i = buffer->skip / transfer::block_bytes; i < data.size(); ++i) {
       if (((buffer->refused >> i) & 1U) != 0) continue;
-      content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source, offset,
-                                       std::move(data[i]));
+      const std::uint32_t begin = std::max(i * transfer::block_bytes, buffer->skip);
+      // A copy, so that a few new bytes do not keep a whole frame in memory.
+      if (const std::uint32_t known = begin % transfer::block_bytes; known > 0)
+        data[i] = transfer::SharedBytes::copy_of(data[i].view.subspan(known));
+      content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source,
+                                       header.offset + begin, std::move(data[i]));
     }
   });
   return is_wanted;

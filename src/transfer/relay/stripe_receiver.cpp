@@ -17,6 +17,19 @@ bool is_in_order(const RelayedChunk& relayed, const BlockFrame& frame) {
   return within + frame.length <= (within == received ? relayed.stripe_length(index) : received);
 }
 
+/// The frame's first bytes that are here already, if it also has new ones. That happens when a
+/// stripe starts again with longer frames.
+std::uint32_t known_prefix(const RelayedChunk& relayed, const BlockFrame& frame) {
+  if (frame.offset >= relayed.size) return 0;
+  const std::uint32_t within = frame.offset % relayed.stripe_bytes;
+  const std::size_t index = frame.offset / relayed.stripe_bytes;
+  const std::uint32_t received = relayed.stripes[index].received;
+  const std::uint32_t end = within + frame.length;
+  return within < received && received < end && end <= relayed.stripe_length(index)
+             ? received - within
+             : 0;
+}
+
 }  // namespace
 
 StripeReceiver::StripeReceiver(const BlobState& blob, TransferProgress& progress,
@@ -52,9 +65,11 @@ std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId s
   bool is_wanted = false;
   // A wide frame for a chunk of narrow stripes counts block by block.
   for (std::uint32_t at = 0, step = relayed->stripe_bytes; at < frame.length; at += step) {
-    if (take_frame(
-            now, session,
-            {frame.tag, chunk, frame.offset + at, std::min(step, frame.length - at), true})) {
+    const BlockFrame part{frame.tag, chunk, frame.offset + at, std::min(step, frame.length - at)};
+    const std::uint32_t known = is_wanted ? 0 : known_prefix(*relayed, part);
+    if (known > 0) buffer.skip = at + known;
+    if (take_frame(now, session,
+                   {frame.tag, chunk, part.offset + known, part.length - known, true})) {
       is_wanted = true;
     } else {
       buffer.refused |= 1U << (at / block_bytes);
@@ -110,7 +125,7 @@ std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId
     const std::size_t index = part.offset / step;
     const std::uint32_t within = part.offset % step;
     RelayStripe& stripe = relayed->stripes[index];
-    // The driver can skip the first bytes of a single block only.
+    // A wide answer counts only for the stripes that it continues exactly.
     if (within + part.length > relayed->stripe_length(index) || !extends_stripe(*relayed, part) ||
         (is_wide && stripe.received != within)) {
       ++out_.stats().duplicate_blocks;

@@ -1,4 +1,5 @@
 // Stripes of several blocks at a node between wide and narrow sessions.
+#include "transfer/relay/relay.hpp"
 #include "unit/transfer/relay/relay_hop.hpp"
 
 using namespace waggle;
@@ -80,6 +81,21 @@ TEST_SUITE("transfer/wide_stripes") {
     CHECK(sent == width);
   }
 
+  TEST_CASE("a stripe that starts again with a longer frame gives its new bytes") {
+    for (const std::uint32_t known : {frame_bytes, block_bytes + frame_bytes}) {
+      CAPTURE(known);
+      WideHop hop;
+      hop.announce_wide(wide_in, WideHop::peer(wide_out));
+      for (std::uint32_t at = 0; at < known; at += frame_bytes)
+        REQUIRE(hop.give(wide_in, at, frame_bytes));
+      hop.announce_wide(wide_other, WideHop::peer(wide_out));
+      CHECK(hop.give(wide_other, 0, width).value_or(BlockBuffer{}).skip == known);
+      static_cast<void>(hop.left());
+      hop.tell_crec();
+      CHECK(hop.left() == Left{"V"});
+    }
+  }
+
   TEST_CASE("a wide frame that nobody announced, or that passes the chunk's end, is dropped") {
     WideHop hop;
     hop.announce_wide(wide_in, WideHop::peer(wide_out));
@@ -91,5 +107,17 @@ TEST_SUITE("transfer/wide_stripes") {
     WideHop hop;
     hop.announce_wide(from_ann, WideHop::peer(wide_out));
     CHECK_FALSE(hop.give(from_ann, 0, 64 * KiB));
+  }
+
+  TEST_CASE("a frame behind a gap is not mistaken for the one 32 frames later") {
+    constexpr std::uint32_t length = 64 * frame_bytes;
+    RelayStripe stripe;
+    REQUIRE(stripe.keep_ahead(frame_bytes, frame_bytes, length));
+    CHECK_FALSE(stripe.keep_ahead(34 * frame_bytes, frame_bytes, length));
+    stripe.extend(frame_bytes, length);
+    CHECK(stripe.received == 2 * frame_bytes);
+    CHECK(stripe.gap_end(length) == length);
+    stripe.extend(33 * frame_bytes, length);
+    CHECK(stripe.received == 33 * frame_bytes);
   }
 }
