@@ -95,5 +95,7 @@ def _(context):
         store.put(node.name, content)
         before = len(store.relay.requests)
         expect(s3(node).read(BACKED, node.name) == content, "the object")
-        offsets = [int(each.range.removeprefix("bytes=").partition("-")[0]) for each in store.relay.requests[before:]]
-        expect_equal(list(dict.fromkeys(offset // SEGMENT for offset in offsets)), list(range(8)), "the order of the segments")
+        # After a late first byte, one request covers several segments.
+        ranges = [map(int, each.range.removeprefix("bytes=").split("-")) for each in store.relay.requests[before:]]
+        segments = [index for first, last in ranges for index in range(first // SEGMENT, last // SEGMENT + 1)]
+        expect_equal(list(dict.fromkeys(segments)), list(range(8)), "the order of the segments")
