@@ -312,7 +312,7 @@ class Bench:
             self.spread(digests[node["name"]], node)
         survivors = [node for node in self.nodes if node not in victims]
         for node in victims:
-            os.kill(node["process"].pid, 9)
+            node["process"].kill()
         began = time.monotonic()
         missing = {(node["name"], name): node for node in survivors for name in digests}
         when = []
@@ -349,8 +349,6 @@ def main():
         for part in ("announcements", "discovery", "idle", "names", "deaths"):
             if part in options.only.split():
                 getattr(bench, part)()
-        for node in bench.nodes:  # at once, not one after the other
-            node["process"].signal(9)
     return 0
 
 
