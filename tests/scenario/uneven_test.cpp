@@ -288,6 +288,15 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.35);
   }
 
+  TEST_CASE("a node that is a second late for a long download joins the relay at once") {
+    UnevenJob job(7, 1, 0);
+    job.plan.cut_into(8, 8);
+    job.spread_starts(200ms);
+    job.run();
+    CHECK(job.result.nodes.back().stats.relayed_bytes >= UnevenJob::size / 2);
+    CHECK(job.slowest <= 1.12);
+  }
+
   TEST_CASE("a late node joins the relay when it has caught up") {
     UnevenJob job(3, 1, 0);
     job.plan.origin_rate = UnevenJob::rate / 2;

@@ -116,6 +116,7 @@ void SupplierChoice::report_lag(NodeActivity& activity) const {
   const StatusBoard& board = candidates_.board();
   activity.follows = true;
   activity.chunk_bytes = std::max(activity.chunk_bytes, blob_.layout().chunk_bytes());
+  if (blob_.size()) activity.missing_bytes += *blob_.size() - blob_.have_bytes();
   // A holder's blocks are taken in rotation, and a new taker in mid-blob would leave gaps.
   if (candidates_.has_holders()) activity.must_follow = true;
   const std::size_t level = blob_.have().count() + 1;  // one chunk is always under way

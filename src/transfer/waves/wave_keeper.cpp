@@ -12,6 +12,9 @@ constexpr Duration wave_gap_max = std::chrono::seconds(1);
 /// A follower passes a chunk on after it has received, verified and announced it.
 constexpr Duration hop_overhead = std::chrono::milliseconds(15);
 constexpr Duration chain_delay_max = std::chrono::milliseconds(2500);
+/// The first follower gets only what the relay leaves of its uplinks, so it needs about an eighth
+/// more time.
+constexpr double follower_loss_share = 1.0 / 8;
 constexpr Duration uplink_sample_time = std::chrono::milliseconds(300);
 /// Two nodes that relay to each other use half of their uplinks, and three use two thirds.
 constexpr double full_uplink_share = 0.6;
@@ -123,7 +126,8 @@ void WaveKeeper::update_ticket(TimePoint now, const NodeActivity& activity) {
   if (!activity.followed || activity.must_follow ||
       static_cast<double>(activity.lag_bytes) > received_.at(now) * to_seconds(wave_width / 4))
     lagged_at_ = now;
-  if (now - lagged_at_ >= wave_gap_max) {  // it has caught up
+  const bool has_caught_up = now - lagged_at_ >= wave_gap_max;
+  if (has_caught_up || is_barely_late(activity)) {
     place = {*activity.followed};
     lagged_at_ = now;
   } else if (wave) {
@@ -137,6 +141,15 @@ void WaveKeeper::update_ticket(TimePoint now, const NodeActivity& activity) {
     }
     place.ticket = (number + 1) << 32U | hop_name(node_.id());
   }
+}
+
+// A node that joins the relay delays the others by at most its lateness.
+bool WaveKeeper::is_barely_late(const NodeActivity& activity) const {
+  if (!activity.followed || activity.must_follow || status_.rate == 0) return false;
+  const Duration loss =
+      from_seconds(follower_loss_share * static_cast<double>(activity.missing_bytes) /
+                   static_cast<double>(status_.rate));
+  return status_.place->wave - *activity.followed <= std::min(loss, chain_delay_max);
 }
 
 std::optional<TimePoint> WaveKeeper::wave_for_crowd(std::uint64_t chunk_bytes) const {

@@ -20,6 +20,7 @@ struct NodeActivity {
   std::optional<TimePoint> followed{};    ///< the wave that relays the same blobs
   std::uint64_t chunk_bytes = 0;          ///< the largest of the swarms that follow
   std::uint64_t lag_bytes = 0;            ///< what the nodes ahead have and this one lacks
+  std::uint64_t missing_bytes = 0;        ///< of the swarms that follow
   std::vector<std::uint64_t> segments{};  ///< see NodeStatus
 };
 
@@ -68,6 +69,8 @@ class WaveKeeper {
   /// Moves to the end of the chain if the next follower takes nothing from this node.
   void step_back_if_passed(TimePoint now, const NodeActivity& activity);
   void update_ticket(TimePoint now, const NodeActivity& activity);
+  /// True if this node began so soon after the wave ahead that its chain would cost more time.
+  [[nodiscard]] bool is_barely_late(const NodeActivity& activity) const;
   void update_feeds(TimePoint now);
   /// The wave that the followers should join, if their chain would delay them more than that.
   [[nodiscard]] std::optional<TimePoint> wave_for_crowd(std::uint64_t chunk_bytes) const;
