@@ -311,9 +311,9 @@ class Bench:
             digests[node["name"]], _ = self.put(node)
             self.spread(digests[node["name"]], node)
         survivors = [node for node in self.nodes if node not in victims]
+        began = time.monotonic()
         for node in victims:
             node["process"].kill()
-        began = time.monotonic()
         missing = {(node["name"], name): node for node in survivors for name in digests}
         when = []
         while missing and time.monotonic() - began < 60:
