@@ -10,7 +10,7 @@ fuzz_targets = {
   'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep, 'cloud_formats': handlers_dep,
   'commands': [], 'hub_listing': [boost_dep, json_dep], 'provenance': xxhash_dep, 'reports': json_dep,
   's3_listing': [boost_dep, fmt_dep, xml_dep, xxhash_dep], 'snapshot_files': xxhash_dep,
-  'publications': [boost_dep, fmt_dep, json_dep, zstd_dep], 'xet': [boost_dep, json_dep],
+  'publications': [boost_dep, fmt_dep, json_dep, object_table_dep, zstd_dep], 'xet': [boost_dep, json_dep],
 }
 # These targets compile a few files of src/, in place of libraries that take minutes.
 fuzzed_files = {
@@ -20,9 +20,10 @@ fuzzed_files = {
     'mirror/huggingface/hub_route.cpp', 'mirror/huggingface/offline/stored_listing.cpp'],
   'provenance': ['content/place.cpp', 'node/access/provenance.cpp', 'node/access/provenance_format.cpp',
     'node/access/provenance_table.cpp'],
-  'publications': ['content/place.cpp', 'control/publications/delta.cpp', 'control/publications/publication.cpp', 'http/error.cpp',
-    'http/url.cpp', 'mirror/huggingface/hub_route.cpp', 'mirror/huggingface/model_reference.cpp',
-    'mirror/publications/publication_name.cpp', 'mirror/publications/tree_manifest.cpp'],
+  'publications': ['content/place.cpp', 'control/publications/delta.cpp', 'control/publications/publication.cpp',
+    'control/publications/publication_history.cpp', 'http/error.cpp', 'http/url.cpp',
+    'mirror/huggingface/hub_route.cpp', 'mirror/huggingface/model_reference.cpp',
+    'mirror/publications/publication_name.cpp', 'mirror/publications/tree_manifest.cpp', 'node/names/name_records.cpp'],
   'reports': ['base/files/json_text.cpp', 'control/commands/node_selector.cpp', 'control/reports/cluster_views.cpp',
     'control/reports/node_report.cpp', 'control/reports/report_asker.cpp'],
   's3_listing': ['http/date.cpp', 'http/error.cpp', 'http/url.cpp', 'node/segments/pack_format.cpp', 'objects/s3/conditions.cpp',
