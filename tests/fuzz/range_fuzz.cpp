@@ -23,7 +23,8 @@ void check_range(std::string_view header, std::uint64_t size) {
 /// A size, then the header's value, read as either of the two.
 void run(ByteView bytes) {
   Input input(bytes);
-  const auto size = input.integer<std::uint64_t>();
+  // The parser reads any number beyond 63 bits as the largest one.
+  const auto size = input.integer<std::uint64_t>() & std::uint64_t{INT64_MAX};
   const std::string_view header = as_text(input.rest());
   check_range(header, size);
   const auto content = parse_content_range(header);

@@ -35,7 +35,9 @@ void run(ByteView bytes) {
   } else if (const auto* state = std::get_if<StateMessage>(&*message)) {
     check_map(state->size, state->have);
   } else if (const auto* request = std::get_if<RequestMessage>(&*message)) {
-    expect(request->length >= 1 && request->length <= limits::block_bytes &&
+    // Exchange refuses a wide message unless its session is wide.
+    const auto length_max = is_wide(*message) ? limits::wide_frame_bytes_max : limits::block_bytes;
+    expect(request->length >= 1 && request->length <= length_max &&
                request->offset < limits::chunk_bytes_max,
            "a request keeps its limits");
   } else if (const auto* part = std::get_if<MidstatesMessage>(&*message)) {
