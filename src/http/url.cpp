@@ -5,10 +5,13 @@
 
 #include <boost/url/authority_view.hpp>
 #include <boost/url/encode.hpp>
+#include <boost/url/grammar/hexdig_chars.hpp>
 #include <boost/url/parse.hpp>
 #include <boost/url/rfc/pchars.hpp>
 #include <boost/url/rfc/unreserved_chars.hpp>
 #include <boost/url/url.hpp>
+
+#include <algorithm>
 
 namespace waggle::mirror {
 namespace {
@@ -46,6 +49,11 @@ std::string with_replaced(std::string text, std::string_view from, std::string_v
   for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
     text.replace(at, from.size(), to);
   return text;
+}
+
+bool starts_with_escape(std::string_view text) {
+  return text.size() >= 3 && text[0] == '%' && urls::grammar::hexdig_chars(text[1]) &&
+         urls::grammar::hexdig_chars(text[2]);
 }
 
 Result<Url> from_view(const urls::url_view& view) {
@@ -99,11 +107,22 @@ Result<Url> Url::parse(std::string_view text) {
 
 std::string escape_illegal(std::string_view text, std::string_view delimiters) {
   std::string escaped;
-  for (const char c : text) {
-    const bool is_kept = urls::pchars(c) || delimiters.find(c) != std::string_view::npos;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    const bool is_kept = urls::pchars(c) || delimiters.find(c) != std::string_view::npos ||
+                         starts_with_escape(text.substr(at));
     escaped += is_kept ? std::string(1, c) : encode_component({&c, 1});
   }
   return escaped;
+}
+
+std::string escape_illegal_url(std::string_view url) {
+  const auto query = std::min(url.find_first_of("?#"), url.size());
+  const auto host = std::min(url.find("//"), query) + 2;
+  const auto path = std::min(url.find('/', host), query);
+  // Boost.URL takes brackets around an IPv6 address and in a query, but not in a path.
+  return std::string(url.substr(0, path)) + escape_illegal(url.substr(path, query - path)) +
+         escape_illegal(url.substr(query), "/?#[]");
 }
 
 Result<Url> Url::resolve(std::string_view location) const {
@@ -111,7 +130,7 @@ Result<Url> Url::resolve(std::string_view location) const {
   // legal around an IPv6 address only.
   const bool has_ipv6 =
       location.substr(0, location.find('?')).find("//[") != std::string_view::npos;
-  std::string escaped = escape_illegal(location, has_ipv6 ? "/?#%[]" : "/?#%");
+  std::string escaped = escape_illegal(location, has_ipv6 ? "/?#[]" : "/?#");
   // Resolving normalizes escapes, but a signature covers their spelling. So they are hidden from
   // it.
   escaped = with_replaced(std::move(escaped), "%", "%25");

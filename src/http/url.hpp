@@ -52,8 +52,12 @@ struct Url {
 /// Percent-encodes everything but RFC 3986 unreserved characters.
 [[nodiscard]] std::string encode_component(std::string_view text);
 
-/// Escapes what is neither a character of a path segment nor one of `delimiters`.
+/// Escapes what is neither a character of a path segment nor one of `delimiters`. Escapes are kept,
+/// and any other "%" becomes "%25".
 [[nodiscard]] std::string escape_illegal(std::string_view text,
-                                         std::string_view delimiters = "/?#%");
+                                         std::string_view delimiters = "/?#");
+
+/// The same for the path and query of an absolute URL. One that Url::parse takes stays unchanged.
+[[nodiscard]] std::string escape_illegal_url(std::string_view url);
 
 }  // namespace waggle::mirror

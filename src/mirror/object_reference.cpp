@@ -26,20 +26,12 @@ bool names_bucket(std::string_view typed) {
          starts_with_scheme(typed, "az://");
 }
 
-/// Browsers show these characters unescaped.
-std::string escape_pasted_url(std::string_view text) {
-  constexpr std::string_view unsafe = " \"<>^`{|}";
-  std::string url;
-  for (const char& letter : text.substr(0, text.find('#'))) {
-    const bool is_plain =
-        static_cast<unsigned char>(letter) < 0x80 && unsafe.find(letter) == std::string_view::npos;
-    url += is_plain ? std::string(1, letter) : encode_component({&letter, 1});
-  }
-  return url;
-}
-
 ModelResult<ObjectReference> parse_url_reference(std::string_view typed) {
-  std::string text = escape_pasted_url(trim_pasted(typed));
+  const std::string_view pasted = trim_pasted(typed);
+  if (pasted.find_first_of("\t\r\n") != std::string_view::npos)
+    return ModelError{"it has a tab or a line break; give one URL"};
+  // Browsers show blanks, bars and the like unescaped.
+  std::string text = escape_illegal_url(pasted.substr(0, pasted.find('#')));
   const auto url = Url::parse(text);
   if (!url) return ModelError{"it is not a valid URL"};
   if (!url->userinfo.empty())

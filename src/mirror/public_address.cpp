@@ -32,7 +32,7 @@ bool shows_proxy(const HeaderLookup& header) {
 
 std::string forwarded_prefix(const HeaderLookup& header) {
   const std::string prefix = without_final_slashes(forwarded_value(header, "prefix"));
-  return prefix.starts_with('/') && !prefix.starts_with("//") ? escape_illegal(prefix, "/%") : "";
+  return prefix.starts_with('/') && !prefix.starts_with("//") ? escape_illegal(prefix, "/") : "";
 }
 
 }  // namespace

@@ -39,8 +39,10 @@ void run(ByteView bytes) {
   const std::string location(as_text(input.rest()));
   if (const auto url = Url::parse(base)) {
     check(*url);
+    expect(escape_illegal_url(base) == base, "a legal URL needs no escapes");
     if (const auto target = url->resolve(location)) check(*target);
   }
+  if (const auto url = Url::parse(escape_illegal_url(base))) check(*url);
   if (const auto host = HostPort::parse(location)) {
     expect(printable(host->host) && !host->host.empty(), "a host is printable");
     expect(!host->port || *host->port != 0, "a port is not 0");

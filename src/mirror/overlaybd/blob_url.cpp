@@ -113,7 +113,8 @@ Result<BlobUrl> parse_blobs_target(std::string_view method, std::string_view tar
   target.remove_prefix(prefix.size());
   if (target.empty()) return MirrorError::route_unknown;
   BlobUrl blob;
-  blob.url = with_both_slashes(target);
+  // overlaybd passes on a Location as it came.
+  blob.url = escape_illegal_url(with_both_slashes(target));
   const auto url = Url::parse(blob.url);
   if (!url) return MirrorError::malformed;
   if (!url->userinfo.empty()) return MirrorError::malformed;

@@ -50,6 +50,14 @@ TEST_SUITE("cli/objects") {
     CHECK(ObjectReference::parse("https://me:secret@files.test/a").has_error());
   }
 
+  TEST_CASE("a pasted URL is escaped, but two of them are refused") {
+    const auto object = ObjectReference::parse("http://[::1]/100%[2].bin?acl=a|b");
+    REQUIRE(object.has_value());
+    CHECK(object->url == "http://[::1]/100%25%5B2%5D.bin?acl=a%7Cb");
+    CHECK(object->file_name() == "100%[2].bin");
+    CHECK(ObjectReference::parse("http://h.test/a\nhttp://h.test/b").has_error());
+  }
+
   TEST_CASE("a URL with a tag or a digest of a manifest is an image") {
     const std::string digest = "sha256:" + std::string(64, 'a');
     CHECK(ObjectReference::is_meant("https://r.test/weights.bin"));

@@ -70,4 +70,11 @@ TEST_SUITE("mirror/url") {
     const auto next = Url::parse("https://r.test/a")->resolve("/b c?acl=x|y&sig=a%2Fb");
     CHECK(next->target == "/b%20c?acl=x%7Cy&sig=a%2Fb");
   }
+
+  TEST_CASE("a % that begins no escape is escaped") {  // RFC 3986 section 2.4
+    CHECK(escape_illegal("/%iF%%41%4?a=%") == "/%25iF%25%41%254?a=%25");
+    const auto next = Url::parse("https://r.test/a")->resolve("/b?done=100%&sig=a%2fb");
+    CHECK(next->target == "/b?done=100%25&sig=a%2fb");
+    CHECK(Url::parse(next->to_string()).has_value());
+  }
 }

@@ -88,6 +88,27 @@ def _(context):
     expect_equal(entry, repo.entries(repo.resolve(), masked=False)["model.safetensors"], "the entry")
 
 
+@case("a query may hold a % that begins no escape, as curl sends it")
+def _(context):
+    hub, _, node = start(context)
+    hub.filters.append(lambda request, proceed: Response(200, body=b"[]") if request.path == "/api/models" else proceed(request))
+    for path in ("/api/models", "/api/models/org/model"):
+        expect_equal(http_get(f"{node.huggingface}{path}?search=100%").status, 200, path)
+        expect_equal([request.query for request in hub.requests if request.path == path], [{"search": "100%"}], "queries")
+
+
+@case("a redirect may hold a % that begins no escape")
+def _(context):
+    hub, repo, node = start(context)
+
+    def redirect_once(request, proceed):
+        if request.port == "hub" and not request.query:
+            return Response(307, {"Location": request.path + "?done=100%"})
+        return proceed(request)
+    hub.filters.append(redirect_once)
+    expect_snapshot(node.huggingface, repo)
+
+
 @case("a node whose Hugging Face address is taken warns and runs without that mirror")
 def _(context):
     hub = MockHub(context.scratch)

@@ -3,11 +3,13 @@
 import hashlib
 import http.client
 import os
+import pathlib
 import threading
 
 from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.clients import http_get, http_request
 from harness.image import MIB
+from harness.operations.commands import run
 from harness.overlaybd import TAR_HEADER, Layer
 from harness.process import wait_for
 from harness.store import Store, allow, blobs_url
@@ -232,6 +234,19 @@ def _(context):
         for name in names:
             with open(os.path.join(directory, name), "rb") as file:
                 expect(b"TopSecret" not in file.read(), f"{directory}/{name} holds a secret")
+
+
+@case("a URL with characters that should have been escaped is read by /blobs and by waggle get")
+def _(context):
+    store, content = Store(context.scratch), os.urandom(1000)
+    node = nodes(context, store, 1)[0]
+    for number, parameter in enumerate(("done=100%", "acl=a|b", "user=a\\b")):
+        url = f"{store.url(store.add(f'/file{number}', content))}&{parameter}"
+        expect(http_get(url).body == content, f"{parameter} directly")
+        expect_range(ask(node, url, 0, 99), content, 0, 99, parameter)
+        target = pathlib.Path(context.scratch.path, f"file{number}")
+        run(node, "get", url, "-o", str(target))
+        expect(target.read_bytes() == content, f"get with {parameter}: wrong bytes")
 
 
 class SigningStore(Store):

@@ -89,7 +89,8 @@ TEST_SUITE("mirror/blob_url") {
     CHECK(parse_blobs_target("GET", "/v2/").error() == MirrorError::route_unknown);
     CHECK(parse_blobs_target("GET", "/blobs/").error() == MirrorError::route_unknown);
     for (const char* url : {"r.test/x", "ftp://r.test/x", "https://", "https:///x", "file:///etc",
-                            "https://user:pass@r.test/x", "http://r.test:0/x", "//r.test/x"}) {
+                            "https://user:pass@r.test/x", "http://r.test:0/x", "//r.test/x",
+                            "http://r.test\\@other.test/x", "http://r.test|other.test/x"}) {
       CAPTURE(url);
       CHECK(get(url).error() == MirrorError::malformed);
     }
