@@ -37,6 +37,7 @@ ROWS = {
     "small-32": Row([20_000] * 400, Limits(), 3, 32, "direct", 2),
     "medium": Row([3 * MIB] * 60, Limits(8 * MB), 3, 16, "direct", 1.3),
     "image": Row(IMAGE, Limits(25 * MB), 3, 3, "direct", 0.7),
+    "slow-layers": Row([24 * MIB] * 3, Limits(3 * MB), 3, 3, "direct", 0.7),
     "refusing": Row([256 * MIB], Limits(8 * MB, refuses_above=8), 3, 1, "ranges", 1.5),
     "pausing": Row([256 * MIB], Limits(8 * MB, refuses_above=8, retry_after=1), 3, 1, "ranges", 1.5),
     "collapsing": Row([256 * MIB], Limits(4 * MB, collapses_above=16), 3, 1, "ranges", 1.5),
