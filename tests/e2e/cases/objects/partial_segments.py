@@ -83,6 +83,8 @@ def _(context):
             wait_same_index([node, peer])
         read_range(node, key, content)
     wait_partials(node, 3)
+    # For 0.5 s after a range the object counts as being read, and a delete would keep its segments for a minute.
+    time.sleep(2)
     for key in ("deleted", "copied"):
         s3(peer).must("DELETE", path_of(BACKED, key))
     wait_partials(node, 1)
