@@ -215,7 +215,7 @@ def expect_snapshot_across_restart(context, sizes):
     wait_for(lambda: download.done() or hub.file_bytes() >= 1.5 * MIB, 30, "the download is under way")
     expect_equal(node.terminate(STOP_SECONDS_MAX), 0, "exit code")
     hub.rate = None
-    service.start()
+    service.start().wait_ready()
     expect_equal(hashes_in(download.result()[0]), hashes_in(direct), "the files")
     expect_at_most(hub.file_bytes(), 1.5 * repo.size(), "bytes from the Hub")
 
@@ -277,7 +277,7 @@ def add_unheld_case(where, env, sizes):
         download = in_background(client.evaluate, "hf.snapshot_download('org/model', max_workers=1)")
         wait_for(lambda: download.done() or hub.file_bytes() >= 1.5 * MIB, 60, "the download is under way")
         expect_equal(node.terminate(300), 0, "exit code")
-        node.start(env)
+        node.start(env).wait_ready()
         expect_equal(hashes_in(download.result()[0]), hashes_of(repo), "the files")
         expect_at_most(hub.file_bytes(), 1.05 * repo.size(), "bytes from the Hub")
 
