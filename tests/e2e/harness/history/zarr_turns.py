@@ -2,6 +2,7 @@
 
 It prints the value that the last writer reads in the end. It needs the Python of dev.d/s3_tools.sh."""
 
+import os
 import sys
 
 import obstore.store
@@ -18,8 +19,10 @@ def main(bucket, updates, access, secret, *endpoints):
         array = arrays[update % len(arrays)]
         array[0] += 1
         value = array[0]
-    print(value)
+    print(value, flush=True)
 
 
 if __name__ == "__main__":
     main(*sys.argv[1:])
+    # Skip the interpreter's shutdown. The process aborts if one of obstore's threads takes the GIL during it.
+    os._exit(0)
