@@ -4,6 +4,12 @@
 passed=0
 failed=0
 retries=()
+failures=()
+
+# failure_lines LOG: each failed test with the first line of its reason, or else the end of the log.
+failure_lines() {
+  { grep --text --no-group-separator -A1 '^FAIL ' "$1" || tail -5 "$1"; } | sed -n '1,40s/^/  /p'
+}
 
 # step TITLE COMMAND...: adds the command's last `N passed, N failed` line to the totals. A command that prints no such
 # line counts as one test.
@@ -14,6 +20,7 @@ step() {
   ("${@:2}") 2>&1 | tee "$log" || status=$?
   last=$(grep -E '^[0-9]+ passed, [0-9]+ failed' "$log" | tail -1) || true
   mapfile -t -O ${#retries[@]} retries < <(sed -n 's/^RETRY \(.*\) ([0-9.]* s).*/\1/p' "$log")
+  if [ $status != 0 ]; then failures+=("$title:" "$(failure_lines "$log")"); fi
   rm -f "$log"
   if [[ $last =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed ]]; then
     passed=$((passed + BASH_REMATCH[1]))
@@ -28,10 +35,12 @@ step() {
   printf '== %s: %d s%s\n' "$title" $((SECONDS - began)) "$verdict"
 }
 
-# Prints the retries of end-to-end cases and the totals; fails if any step failed.
+# Prints the retries of end-to-end cases, the failures and the totals; fails if any step failed. The failures are
+# repeated because a CI service may keep only the end of a long log.
 finish_steps() {
   printf '\nretries: %d\n' ${#retries[@]}
   if [ ${#retries[@]} != 0 ]; then printf '  %s\n' "${retries[@]}"; fi
+  if [ ${#failures[@]} != 0 ]; then printf 'failed in %s\n%s\n' "${failures[@]}"; fi
   printf '%d passed, %d failed\n' $passed $failed
   [ $failed = 0 ]
 }
