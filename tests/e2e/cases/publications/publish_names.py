@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import pathlib
 import pwd
 import shutil
 
@@ -81,7 +82,8 @@ def _(context):
     alice.run(nodes[2], "publish", source, NAME)
     for node in nodes:
         node.stop()
-        os.remove(f"{node.config['node']['data_dir']}/names")
+        # A node whose user has lost every race has published nothing, so it has no such file.
+        pathlib.Path(node.config["node"]["data_dir"], "names").unlink(missing_ok=node is not nodes[2])
     restart(nodes[:2])
     expect("user 1001" in bob.run(nodes[1], "publish", source, NAME, status=1).stderr, "the owner")
     expect_equal(bob.execute("grep", "-rls", NAME, nodes[1].config["node"]["data_dir"]).stdout, "", "files that tell the name")
