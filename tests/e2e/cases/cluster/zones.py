@@ -6,7 +6,7 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.cases import case, expect, expect_copies, expect_equal
+from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.clients import http_get
 from harness.cluster import Cluster, program
 from harness.image import MIB
@@ -92,7 +92,9 @@ def _(context):
 
 
 @case("a zone's holder serves it")
+@alone
 def _(context):
+    """A holder that waits for a processor loses three probes in a row, and its neighbours then use the other zone."""
     blob = Blob(context, "aabbb")
     blob.hold(*blob.nodes[:3])
     at_once(blob.read, blob.nodes[3:])
