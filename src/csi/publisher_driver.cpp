@@ -9,7 +9,7 @@
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/http_client_driver.hpp"
 #include "http/url.hpp"
-#include "mirror/mount_point_driver.hpp"
+#include "trees/mount_point_driver.hpp"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>

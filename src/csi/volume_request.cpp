@@ -7,7 +7,7 @@
 #include "http/auth/auth_challenge.hpp"
 #include "http/auth/docker_config.hpp"
 #include "http/url.hpp"
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include "base/crypto/random_source.hpp"
 #include "config/config.hpp"
 #include "control/admin/reload_driver.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/awaitable.hpp>

@@ -1,7 +1,7 @@
 // The daemon's command line.
 #include "base/build_version.hpp"
 #include "daemon/process_driver.hpp"
-#include "node/error.hpp"
+#include "node/system/error.hpp"
 
 #include <CLI/CLI.hpp>
 

@@ -2,8 +2,8 @@
 #include "node/content_commands_driver.hpp"
 
 #include "node/activity/downloads.hpp"
-#include "node/blobs/content_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/content_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // the readers. Results return to the core as inputs.
 #pragma once
 
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "node/system/log_limiter.hpp"
 
 namespace waggle::mirror {

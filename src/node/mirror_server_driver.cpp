@@ -4,8 +4,8 @@
 #include "mirror/overlaybd/blob_url.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-#include "node/error.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <string>

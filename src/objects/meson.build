@@ -1,30 +1,4 @@
-# The table of local buckets, the S3 formats, and the drivers of the S3 API and of backing stores.
-object_table_lib = static_library('waggle_object_table',
-  'table/anti_entropy.cpp',
-  'table/broadcaster.cpp',
-  'table/cluster_clock.cpp',
-  'table/coordinator.cpp',
-  'table/holder.cpp',
-  'table/journal_writer.cpp',
-  'table/name_locks.cpp',
-  'table/record_store.cpp',
-  'table/record_table.cpp',
-  'table/roster.cpp',
-  'table/table_core.cpp',
-  'table/versions.cpp',
-  'table/format/history.cpp',
-  'table/format/journal.cpp',
-  'table/format/message.cpp',
-  'table/format/record.cpp',
-  'table/repair/census.cpp',
-  'table/repair/handover.cpp',
-  'table/repair/repair_planner.cpp',
-  'table/repair/repairer.cpp',
-  'table/repair/replication.cpp',
-  override_options: core_options + request_options, implicit_include_directories: false,
-  dependencies: [content_dep, xxhash_dep])
-object_table_dep = declare_dependency(link_with: object_table_lib, dependencies: [content_dep, xxhash_dep])
-
+# The S3 formats, and the drivers of the S3 API and of backing stores.
 objects_sources = files(
   'api/backed_listings_driver.cpp',
   'api/backed_writes_driver.cpp',

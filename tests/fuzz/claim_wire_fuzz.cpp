@@ -1,5 +1,5 @@
 // Messages between wanters and registrars.
-#include "node/network/claim_bundles.hpp"
+#include "node/core/claim_bundles.hpp"
 #include "target.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/permits/peer_paces.hpp"

@@ -1,5 +1,5 @@
 // The object table's decoders: journals, and any sequence of messages from a member to a live core.
-#include "objects/table/table_core.hpp"
+#include "table/table_core.hpp"
 #include "target.hpp"
 
 #include <chrono>

@@ -1,8 +1,8 @@
 // The input is tried as a manifest, a record or frame of a delta, a publication's value, name
 // and name record, and a host list.
 #include "base/host_list.hpp"
-#include "control/publications/delta.hpp"
-#include "control/publications/publication_history.hpp"
+#include "control/sources/publications/delta.hpp"
+#include "control/sources/publications/publication_history.hpp"
 #include "target.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Messages of the segment directory, records, and the journal of packs.
-#include "node/segments/directory_table.hpp"
-#include "node/segments/pack_format.hpp"
+#include "node/objects/segments/directory_table.hpp"
+#include "node/objects/segments/pack_format.hpp"
 #include "node/system/journal_frame.hpp"
 #include "target.hpp"
 

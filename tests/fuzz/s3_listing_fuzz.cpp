@@ -1,6 +1,6 @@
 // A cached page of a backed bucket's listing: a record with the store's headers and its XML. The
 // input is tried as the record, as each of these two parts, and as a page that `warm` has stored.
-#include "node/segments/pack_format.hpp"
+#include "node/objects/segments/pack_format.hpp"
 #include "objects/s3/listing.hpp"
 #include "objects/s3/s3_request.hpp"
 #include "target.hpp"

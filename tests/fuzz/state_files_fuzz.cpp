@@ -1,6 +1,6 @@
 // The small files of data_dir and the key files.
 #include "base/io/read_file_driver.hpp"
-#include "node/error.hpp"
+#include "node/system/error.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "target.hpp"
 

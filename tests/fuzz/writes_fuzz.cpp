@@ -1,8 +1,8 @@
 // The input is a journal of writes, and a sequence of datagrams from a member. Each frame or
 // datagram follows a byte with its length.
 #include "base/prng.hpp"
+#include "node/objects/writes/write_sync.hpp"
 #include "node/system/journal_frame.hpp"
-#include "node/writes/write_sync.hpp"
 #include "target.hpp"
 
 #include <algorithm>

@@ -5,8 +5,8 @@
 #include "base/io/async_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/core_loop_driver.hpp"
-#include "node/network/peer_network_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+#include "node/peer_network_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <boost/asio/post.hpp>

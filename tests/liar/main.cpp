@@ -1,7 +1,7 @@
 // The hostile member's command line: that of waggled, and the lie.
 #include "base/io/read_file_driver.hpp"
 #include "liar/liar_driver.hpp"
-#include "node/error.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 // Connects the daemon's DirectoryNode to a simulated node's sessions and clock.
 #pragma once
 
-#include "node/segments/directory_node.hpp"
+#include "node/objects/segments/directory_node.hpp"
 #include "sim/simulator.hpp"
 
 #include <functional>

@@ -1,7 +1,7 @@
 // One simulated node: the real Distributor, with symbolic storage, sessions and fetches around it.
 #pragma once
 
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "sim/content.hpp"
 #include "sim/disk.hpp"
 #include "sim/hostile.hpp"

@@ -9,7 +9,7 @@ unit_deps = [unit_header_deps, declare_dependency(link_whole: doctest_main)]
 unit_options = ['optimization=0', 'unity=off']
 
 unit_programs = {}
-foreach folder : ['base', 'http', 'gossip', 'transfer', 'cache', 'mirror', 'objects', 'k8s', 'ops', 'config', 'node', 'control', 'content', 'cli']
+foreach folder : ['base', 'http', 'gossip', 'transfer', 'cache', 'mirror', 'objects', 'table', 'k8s', 'ops', 'config', 'node', 'control', 'content', 'cli']
   subdir(folder)
 endforeach
 

@@ -6,7 +6,7 @@
 #include "cli/status_text.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>

@@ -11,8 +11,8 @@
 #include "cli/table.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "mirror/mount_point_driver.hpp"
-#include "mirror/mount_tables_driver.hpp"
+#include "trees/mount_point_driver.hpp"
+#include "trees/mount_tables_driver.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>

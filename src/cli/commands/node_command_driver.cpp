@@ -15,7 +15,7 @@
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/auth/auth_challenge.hpp"
 #include "http/url.hpp"
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 
 #include <fmt/format.h>
 

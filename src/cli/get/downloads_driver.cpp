@@ -2,7 +2,7 @@
 #include "cli/get/downloads_driver.hpp"
 
 #include "base/endpoint.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
+#include "trees/file_hasher_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -3,7 +3,7 @@
 
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/trees/tree_writer_driver.hpp"
+#include "trees/tree_writer_driver.hpp"
 
 #include <cstdint>
 #include <filesystem>

@@ -7,7 +7,7 @@
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
+#include "trees/file_hasher_driver.hpp"
 
 #include <fmt/format.h>
 

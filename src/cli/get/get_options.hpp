@@ -4,7 +4,7 @@
 #include "base/digest.hpp"
 #include "cli/verb.hpp"
 #include "mirror/huggingface/model_reference.hpp"
-#include "mirror/object_reference.hpp"
+#include "naming/object_reference.hpp"
 
 #include <string>
 

@@ -6,7 +6,7 @@
 #include "cli/command_line/parser.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "mirror/publications/publication_name.hpp"
+#include "naming/publication_name.hpp"
 
 #include <CLI/CLI.hpp>
 

@@ -6,8 +6,8 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
-#include "mirror/mount_point_driver.hpp"
-#include "mirror/trees/tree_writer_driver.hpp"
+#include "trees/mount_point_driver.hpp"
+#include "trees/tree_writer_driver.hpp"
 
 #include <pwd.h>
 #include <unistd.h>

@@ -5,7 +5,7 @@
 #include "base/backoff.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/trees/tree_writer_driver.hpp"
+#include "trees/tree_writer_driver.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/verb.hpp"
-#include "mirror/publications/publication_name.hpp"
+#include "naming/publication_name.hpp"
 
 #include <vector>
 

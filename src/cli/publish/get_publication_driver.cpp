@@ -12,9 +12,9 @@
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"
-#include "mirror/mount_point_driver.hpp"
-#include "mirror/publications/publication_name.hpp"
-#include "mirror/trees/tree_writer_driver.hpp"
+#include "naming/publication_name.hpp"
+#include "trees/mount_point_driver.hpp"
+#include "trees/tree_writer_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>

@@ -1,8 +1,8 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
-#include "mirror/trees/file_hasher_driver.hpp"
-#include "mirror/trees/tree_writer_driver.hpp"
+#include "trees/file_hasher_driver.hpp"
+#include "trees/tree_writer_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

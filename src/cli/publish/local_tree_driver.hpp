@@ -3,7 +3,7 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "cli/publish/link_rules.hpp"
-#include "mirror/publications/tree_manifest.hpp"
+#include "trees/tree_manifest.hpp"
 
 #include <sys/stat.h>
 #include <xxhash.h>

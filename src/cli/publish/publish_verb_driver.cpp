@@ -11,8 +11,8 @@
 #include "cli/publish/publish_verb.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/publications/publication_name.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
+#include "naming/publication_name.hpp"
+#include "trees/file_hasher_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>

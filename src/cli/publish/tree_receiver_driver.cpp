@@ -1,7 +1,7 @@
 // Data goes to its files as it arrives; only the other frames are buffered.
 #include "cli/publish/tree_receiver_driver.hpp"
 
-#include "mirror/publications/tree_manifest.hpp"
+#include "trees/tree_manifest.hpp"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "cli/terminal/progress_driver.hpp"
-#include "mirror/publications/tree_frame.hpp"
-#include "mirror/trees/blob_files_driver.hpp"
+#include "trees/blob_files_driver.hpp"
+#include "trees/tree_frame.hpp"
 
 #include <map>
 

@@ -5,9 +5,9 @@
 #include "base/digest.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
+#include "control/admin/doctor_driver.hpp"
 #include "control/admin/reload_driver.hpp"
-#include "control/doctor/doctor_driver.hpp"
-#include "node/objects/drain_control_driver.hpp"
+#include "node/objects/buckets/drain_control_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -4,12 +4,12 @@
 #include "control/admin/config_changes.hpp"
 #include "control/admin/key_views.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/error.hpp"
 #include "node/hub_server_driver.hpp"
-#include "node/network/peer_network_driver.hpp"
-#include "node/objects/object_server_driver.hpp"
+#include "node/object_server_driver.hpp"
+#include "node/peer_network_driver.hpp"
 #include "node/settings/loader_driver.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <algorithm>

@@ -5,10 +5,10 @@
 #include "base/text.hpp"
 #include "config/config.hpp"
 #include "control/commands/node_selector.hpp"
+#include "control/engine/user_rules.hpp"
 #include "control/jobs/command_subject.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
-#include "control/users/user_rules.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
 

@@ -14,8 +14,8 @@
 #include "http/callback_gate_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/core_loop_driver.hpp"
-#include "node/network/peer_network_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+#include "node/peer_network_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 
 #include <algorithm>

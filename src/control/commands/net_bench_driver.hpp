@@ -5,7 +5,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "content/blob_writer.hpp"
-#include "control/commands/operator_routes_driver.hpp"
+#include "control/routes/operator_routes_driver.hpp"
 #include "ops/commands.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -5,8 +5,8 @@
 #include "base/io/socket_address_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "http/callback_gate_driver.hpp"
-#include "mirror/mount_point_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+#include "trees/mount_point_driver.hpp"
 
 #include <array>
 #include <cerrno>

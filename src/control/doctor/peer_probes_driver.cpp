@@ -5,8 +5,8 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
-#include "node/core_loop_driver.hpp"
-#include "node/join/address_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+#include "node/system/address_driver.hpp"
 #include "transfer/session/handshake.hpp"
 
 #include <boost/asio/buffer.hpp>

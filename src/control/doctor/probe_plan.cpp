@@ -1,7 +1,7 @@
 // Lists the join addresses, members and registries that the doctor probes.
 #include "control/doctor/probe_plan.hpp"
 
-#include "control/admin/status_views.hpp"
+#include "control/reports/status_views.hpp"
 #include "node/settings/core_config.hpp"
 
 namespace waggle::node {

@@ -18,7 +18,7 @@
 #include "mirror/overlaybd/url_origin_driver.hpp"
 #include "node/hub_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
-#include "node/objects/object_server_driver.hpp"
+#include "node/object_server_driver.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
 #include <deque>

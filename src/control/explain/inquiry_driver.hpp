@@ -11,7 +11,7 @@
 #include "node/activity/activity.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 
 #include <boost/asio/this_coro.hpp>
 

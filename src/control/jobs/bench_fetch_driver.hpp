@@ -3,7 +3,7 @@
 
 #include "base/digest.hpp"
 #include "base/ids.hpp"
-#include "control/jobs/job_driver.hpp"
+#include "control/engine/job_driver.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -4,10 +4,10 @@
 #include "base/io/async_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/core_loop_driver.hpp"
-#include "node/error.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/store/data_store_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <cstddef>

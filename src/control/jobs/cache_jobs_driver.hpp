@@ -2,9 +2,9 @@
 // rm, gc and verify.
 #pragma once
 
-#include "control/jobs/pins_driver.hpp"
+#include "control/engine/pins_driver.hpp"
+#include "control/jobs/named_content_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
-#include "control/snapshots/named_content_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/store/recovery_driver.hpp"
 #include "node/store/scrub_driver.hpp"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 #include "ops/commands.hpp"
 
 #include <optional>

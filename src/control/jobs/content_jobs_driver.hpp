@@ -3,9 +3,9 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "control/jobs/engine/fetch_job_driver.hpp"
-#include "control/jobs/job_driver.hpp"
-#include "control/publications/publication_names_driver.hpp"
+#include "control/engine/fetch_job_driver.hpp"
+#include "control/engine/job_driver.hpp"
+#include "control/sources/publications/publication_names_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "ops/commands.hpp"
 #include "ops/http_api.hpp"

@@ -8,10 +8,10 @@
 #include "base/time.hpp"
 #include "base/user_text.hpp"
 #include "cache/io/file_ops_driver.hpp"
-#include "control/jobs/job_progress.hpp"
+#include "control/engine/job_progress.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "node/activity/activity.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "node/system/state_writer_driver.hpp"
 

@@ -2,13 +2,13 @@
 #include "control/jobs/removal_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "control/jobs/pins_driver.hpp"
-#include "control/publications/local_versions.hpp"
-#include "control/publications/publication_names_driver.hpp"
+#include "control/engine/pins_driver.hpp"
+#include "control/jobs/named_content_driver.hpp"
+#include "control/snapshots/local_versions.hpp"
 #include "control/snapshots/mounts_driver.hpp"
-#include "control/snapshots/named_content_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "control/sources/publications/publication_names_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 
 #include <utility>
 #include <vector>

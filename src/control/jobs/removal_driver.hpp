@@ -1,9 +1,9 @@
 // `waggle rm` for a name of any kind.
 #pragma once
 
-#include "control/jobs/job_driver.hpp"
+#include "control/engine/job_driver.hpp"
 #include "control/snapshots/snapshot.hpp"
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 
 #include <functional>
 #include <memory>

@@ -5,7 +5,7 @@
 #include "base/text.hpp"
 #include "control/commands/node_selector.hpp"
 #include "control/reports/report_asker.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 
 #include <algorithm>
 #include <tuple>

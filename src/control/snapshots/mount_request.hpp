@@ -1,7 +1,7 @@
 // Where and how a job is to mount its files.
 #pragma once
 
-#include "control/jobs/warm_directory.hpp"
+#include "control/snapshots/warm_directory.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -4,12 +4,12 @@
 
 #include "base/io/waits_driver.hpp"
 #include "base/time.hpp"
-#include "control/jobs/warm_directory.hpp"
 #include "control/snapshots/directory_calls_driver.hpp"
 #include "control/snapshots/mount_repairs_driver.hpp"
 #include "control/snapshots/mount_request.hpp"
 #include "control/snapshots/volume_folders_driver.hpp"
 #include "control/snapshots/volume_table.hpp"
+#include "control/snapshots/warm_directory.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>

@@ -5,7 +5,7 @@
 #include "base/msg.hpp"
 #include "base/text.hpp"
 #include "content/shared_lookups.hpp"
-#include "mirror/publications/publication_name.hpp"
+#include "naming/publication_name.hpp"
 
 #include <xxhash.h>
 

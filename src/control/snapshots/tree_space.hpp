@@ -1,7 +1,7 @@
 // What a mount takes of the disk besides its blobs. A core.
 #pragma once
 
-#include "mirror/publications/tree_manifest.hpp"
+#include "trees/tree_manifest.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "cache/io/store_driver.hpp"
 #include "cache/store_paths.hpp"
 #include "control/snapshots/volume_layout.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
+#include "trees/file_hasher_driver.hpp"
 
 namespace waggle::node {
 

@@ -1,7 +1,7 @@
 // A tree stops hashing when waggled stops.
 #include "control/snapshots/volume_folders_driver.hpp"
 
-#include "control/users/user_rules.hpp"
+#include "control/engine/user_rules.hpp"
 
 #include <filesystem>
 

@@ -3,7 +3,7 @@
 
 #include "control/snapshots/snapshot.hpp"
 #include "mirror/huggingface/offline/stored_listing.hpp"
-#include "mirror/publications/tree_manifest.hpp"
+#include "trees/tree_manifest.hpp"
 
 #include <map>
 #include <set>

@@ -3,8 +3,8 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256.hpp"
-#include "control/publications/publication.hpp"
-#include "node/store/inventory.hpp"
+#include "control/snapshots/publication.hpp"
+#include "node/core/inventory.hpp"
 
 #include <algorithm>
 #include <utility>

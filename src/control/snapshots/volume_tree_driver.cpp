@@ -6,9 +6,9 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
-#include "control/publications/publication.hpp"
+#include "control/snapshots/publication.hpp"
 #include "mirror/huggingface/model_reference.hpp"
-#include "mirror/trees/tree_rights_driver.hpp"
+#include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

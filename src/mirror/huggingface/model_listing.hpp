@@ -4,7 +4,7 @@
 
 #include "base/digest.hpp"
 #include "mirror/huggingface/model_reference.hpp"
-#include "mirror/trees/tree_file.hpp"
+#include "trees/tree_file.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "content/origin_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "mirror/access_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 
 #include <algorithm>

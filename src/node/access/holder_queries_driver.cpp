@@ -3,7 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 
 #include <algorithm>
 #include <set>

@@ -2,7 +2,7 @@
 #include "node/access/provenance_store_driver.hpp"
 
 #include "node/access/provenance_format.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <utility>

@@ -4,7 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "ops/api_response_driver.hpp"

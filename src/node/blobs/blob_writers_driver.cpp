@@ -6,7 +6,7 @@
 #include "cache/io/new_blob_driver.hpp"
 #include "http/error.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 
 #include <atomic>
 #include <mutex>

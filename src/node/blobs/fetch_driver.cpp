@@ -4,7 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/client/upstream_body.hpp"
-#include "node/blobs/fetch/focused_request_driver.hpp"
+#include "node/blobs/focused_request_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/verify/proof.hpp"

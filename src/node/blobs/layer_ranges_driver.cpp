@@ -2,8 +2,8 @@
 #include "node/blobs/layer_ranges_driver.hpp"
 
 #include "base/container_reads.hpp"
-#include "node/blobs/fetch/spliced_request_driver.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
+#include "node/blobs/spliced_request_driver.hpp"
 
 #include <utility>
 

@@ -5,7 +5,7 @@
 #include "base/read_runs.hpp"
 #include "content/segments/range_records_driver.hpp"
 #include "content/shared_lookups.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "ops/metrics.hpp"
 
 #include <map>

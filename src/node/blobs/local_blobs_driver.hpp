@@ -5,7 +5,7 @@
 #include "base/digest.hpp"
 #include "cache/io/store_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/store/inventory.hpp"
+#include "node/core/inventory.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

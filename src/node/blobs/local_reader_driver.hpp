@@ -8,7 +8,7 @@
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
-#include "node/store/inventory.hpp"
+#include "node/core/inventory.hpp"
 #include "ops/metrics.hpp"
 
 #include <functional>

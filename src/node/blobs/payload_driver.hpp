@@ -13,7 +13,7 @@
 #include "node/blobs/chunk_workers_driver.hpp"
 #include "node/blobs/disk_waits.hpp"
 #include "node/blobs/fetch/commit_backlog.hpp"
-#include "node/store/disk_health.hpp"
+#include "node/core/disk_health.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/io/chunk_pieces.hpp"
 #include "transfer/io/tcp_driver.hpp"

@@ -4,7 +4,7 @@
 #include "content/provisional_blob_driver.hpp"
 #include "node/access/access_gate_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 
 #include <map>
 

@@ -2,7 +2,7 @@
 #include "node/join/address_watch_driver.hpp"
 
 #include "base/limits.hpp"
-#include "node/join/address_driver.hpp"
+#include "node/system/address_driver.hpp"
 
 #include <algorithm>
 #include <utility>

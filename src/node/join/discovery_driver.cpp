@@ -2,9 +2,9 @@
 #include "node/join/discovery_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "node/core_loop_driver.hpp"
-#include "node/join/address_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/settings/core_config.hpp"
+#include "node/system/address_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 #include "node/names/cluster_lookups_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"

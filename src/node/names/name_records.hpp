@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/msg.hpp"
-#include "objects/table/table_core.hpp"
+#include "table/table_core.hpp"
 
 #include <functional>
 #include <optional>

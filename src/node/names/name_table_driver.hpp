@@ -2,7 +2,7 @@
 #pragma once
 
 #include "node/names/name_records.hpp"
-#include "node/objects/table_host_driver.hpp"
+#include "node/tables/table_host_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 

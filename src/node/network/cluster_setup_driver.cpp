@@ -1,9 +1,9 @@
 // Resolves key files, bind entries and advertised addresses.
 #include "node/network/cluster_setup_driver.hpp"
 
-#include "node/join/address_driver.hpp"
 #include "node/settings/core_config.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/system/address_driver.hpp"
 
 #include <utility>
 

@@ -2,7 +2,7 @@
 #include "node/network/crec_checker_driver.hpp"
 
 #include "base/limits.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/proof.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "config/config.hpp"
 #include "config/join_hint.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 
 #include <cstdint>
 #include <vector>

@@ -2,8 +2,8 @@
 #include "node/settings/loader_driver.hpp"
 
 #include "node/settings/machine_check_driver.hpp"
-#include "node/settings/user_file_driver.hpp"
 #include "node/system/log_driver.hpp"
+#include "node/system/user_file_driver.hpp"
 
 #include <map>
 

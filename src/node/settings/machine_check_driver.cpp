@@ -5,11 +5,11 @@
 #include "config/validation.hpp"
 #include "http/auth/credential_store_driver.hpp"
 #include "http/client/proxy.hpp"
-#include "node/error.hpp"
-#include "node/join/address_driver.hpp"
 #include "node/settings/credential_providers_driver.hpp"
 #include "node/settings/secret_files_driver.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/system/address_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/state_files_driver.hpp"
 
 #include <fcntl.h>

@@ -6,12 +6,12 @@
 #include "http/server/http_server_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
 #include "http/url.hpp"
-#include "node/error.hpp"
-#include "node/join/address_driver.hpp"
 #include "node/settings/credential_providers_driver.hpp"
-#include "node/settings/user_file_driver.hpp"
+#include "node/system/address_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+#include "node/system/user_file_driver.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
 #include <unistd.h>

@@ -1,8 +1,8 @@
 // Opens the store and measures its file system.
 #include "node/store/data_store_driver.hpp"
 
-#include "node/error.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <array>

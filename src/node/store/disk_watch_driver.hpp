@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cache/io/store_driver.hpp"
-#include "node/store/disk_health.hpp"
+#include "node/core/disk_health.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>

@@ -3,7 +3,7 @@
 
 #include "base/time.hpp"
 #include "cache/io/store_driver.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "node/store/verify_driver.hpp"
 
 #include <functional>

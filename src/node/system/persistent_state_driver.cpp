@@ -1,7 +1,7 @@
 // Reads and writes the identity, incarnation and journal files.
 #include "node/system/persistent_state_driver.hpp"
 
-#include "node/error.hpp"
+#include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 

@@ -5,8 +5,8 @@
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/user_text.hpp"
-#include "node/error.hpp"
-#include "node/settings/user_file_driver.hpp"
+#include "node/system/error.hpp"
+#include "node/system/user_file_driver.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -4,9 +4,9 @@
 
 #include "content/versions/version_table.hpp"
 #include "node/names/valid_answers.hpp"
-#include "node/segments/pack_format.hpp"
-#include "node/segments/record_lookup.hpp"
-#include "node/writes/write_sync.hpp"
+#include "node/objects/segments/pack_format.hpp"
+#include "node/objects/segments/record_lookup.hpp"
+#include "node/objects/writes/write_sync.hpp"
 #include "sim/directory_host.hpp"
 
 #include <functional>

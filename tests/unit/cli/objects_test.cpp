@@ -1,6 +1,6 @@
 // Names of objects on the command line, the files that keys become, and the figures of a load test.
 #include "cli/objects/load_report.hpp"
-#include "mirror/object_reference.hpp"
+#include "naming/object_reference.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,7 @@
+# The few tests of `naming` and `trees` are in these programs too: they need the same library.
 unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
-  'content_name_test.cpp',
+  '../naming/content_name_test.cpp',
   'huggingface/hub_formats_test.cpp',
   'huggingface/xet_test.cpp',
   'huggingface/hub_route_test.cpp',
@@ -19,7 +20,7 @@ unit_programs += {'mirror': {'sources': files(
 ), 'dependencies': [handlers_dep]}}
 unit_programs += {'mirror_driver': {'sources': files(
   'access_driver_test.cpp',
-  'trees/tree_writer_driver_test.cpp',
+  '../trees/tree_writer_driver_test.cpp',
   'oci/image_walk_driver_test.cpp',
   'oci/oci_driver_test.cpp',
   'oci/oci_origin_driver_test.cpp',

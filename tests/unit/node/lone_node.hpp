@@ -3,7 +3,7 @@
 
 #include "base/crypto/keys.hpp"
 #include "base/crypto/sha256.hpp"
-#include "node/distributor.hpp"
+#include "node/core/distributor.hpp"
 #include "unit/identity_of.hpp"
 
 #include <cstdint>

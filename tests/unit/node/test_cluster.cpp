@@ -4,7 +4,7 @@
 #include "base/crypto/keys.hpp"
 #include "daemon/daemon_driver.hpp"
 #include "node/content_path_driver.hpp"
-#include "node/core_loop_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <doctest/doctest.h>

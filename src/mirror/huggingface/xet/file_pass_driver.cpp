@@ -5,7 +5,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "mirror/huggingface/hub_reply_driver.hpp"
 #include "mirror/huggingface/xet/xet_protocol.hpp"
-#include "mirror/trees/file_hasher_driver.hpp"
+#include "trees/file_hasher_driver.hpp"
 
 #include <xxhash.h>
 #include <boost/asio/this_coro.hpp>

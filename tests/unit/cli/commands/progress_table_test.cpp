@@ -1,7 +1,7 @@
 // The tables of `waggle warm --nodes`, and which arguments are models.
 #include "cli/commands/progress_table.hpp"
 
-#include "mirror/content_name.hpp"
+#include "naming/content_name.hpp"
 
 #include <doctest/doctest.h>
 

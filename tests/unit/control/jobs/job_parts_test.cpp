@@ -1,8 +1,8 @@
 // The parts of warm jobs that do no I/O: the rate, the allowed directories, and the pins of models.
-#include "control/jobs/job_progress.hpp"
-#include "control/jobs/models/model_pins.hpp"
+#include "control/engine/job_progress.hpp"
 #include "control/jobs/removal_driver.hpp"
-#include "control/jobs/warm_directory.hpp"
+#include "control/snapshots/warm_directory.hpp"
+#include "control/sources/models/model_pins.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,15 +2,15 @@
 // LocalVersions and Inventory. The test plays their drivers, the origins and the kernel, and keeps
 // its own model of what must hold.
 #include "base/prng.hpp"
-#include "control/jobs/job_table.hpp"
-#include "control/publications/local_versions.hpp"
+#include "control/engine/job_table.hpp"
+#include "control/snapshots/local_versions.hpp"
 #include "control/snapshots/volume_table.hpp"
-#include "node/store/inventory.hpp"
+#include "node/core/inventory.hpp"
 
 #include <doctest/doctest.h>
 
 #include <array>
-#include "control/jobs/engine/job_core.hpp"
+#include "control/engine/job_core.hpp"
 
 using namespace std::chrono_literals;
 using namespace waggle;

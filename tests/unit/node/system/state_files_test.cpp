@@ -1,5 +1,5 @@
 // Identity, incarnation and keys on disk.
-#include "node/error.hpp"
+#include "node/system/error.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "unit/node/temporary_directory.hpp"
 

@@ -1,0 +1,239 @@
+// Runs a JobCore: starts the attempts that it asks for, and tells it their outcomes, commits and
+// evictions.
+#include "control/engine/fetch_job_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "control/engine/snapshot_builder_driver.hpp"
+#include "control/snapshots/mounts_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+namespace waggle::node {
+
+namespace {
+
+namespace asio = boost::asio;
+
+/// A node that has just started evicts nothing until it knows its replicas.
+constexpr Duration replicas_wait_max = std::chrono::seconds(15);
+
+class FetchJob final : public CacheJob, public std::enable_shared_from_this<FetchJob> {
+ public:
+  FetchJob(JobDeps deps, FetchRequest request)
+      : deps_(std::move(deps)), request_(std::move(request)) {}
+
+  void start() override {
+    context_.owner = weak_from_this();
+    spawn_own(run());
+  }
+
+  bool stop(const std::string& problem) override {
+    if (!core_.stop(deps_.core.now(), problem)) return false;
+    pump();
+    return true;
+  }
+
+  std::uint64_t give_way() override { return core_.give_way(deps_.core.now()); }
+
+  void blob_changed(const Digest& digest) override {
+    core_.blob_changed(digest);
+    blobs_.blob_changed();
+  }
+
+ private:
+  /// Posted, because a run of files that end without a wait would otherwise nest their calls.
+  void spawn_own(asio::awaitable<void> work) {
+    post_task(deps_.executor, [job = shared_from_this(), work = std::move(work)]() mutable {
+      spawn(job->deps_.executor, std::move(work), [job] {});
+    });
+  }
+
+  asio::awaitable<void> run() {
+    JobOutcome outcome;
+    do {
+      outcome = co_await run_once();
+    } while (outcome && core_.runs_again(*outcome));
+    core_.end(deps_.core.now());
+    for (const auto& source : sources_) source->ended();
+    if (request_.done) request_.done(outcome ? nullptr : result_);
+    deps_.core.waits().notify();
+  }
+
+  JobStep run_once() {
+    SnapshotBuilder builder(context_);
+    std::vector<SnapshotPtr> snapshots;
+    for (auto& source : request_.sources(context_)) {
+      sources_.push_back(std::move(source));
+      JobVersion version;
+      JobOutcome outcome = co_await fetch_files(&version, &builder);
+      if (request_.options.is_repair) co_return outcome;
+      if (!outcome) outcome = co_await current().describe(&version);
+      if (!outcome) outcome = blobs_.stopped();
+      if (outcome) co_return about(current().subject(), outcome);
+      snapshots.push_back(version.snapshot);
+      builder.add(std::move(version));
+    }
+    for (const SnapshotPtr& snapshot : snapshots) {
+      if (std::ranges::any_of(snapshot->blobs(),
+                              [this](const Digest& blob) { return core_.is_lost(blob); }))
+        co_return Trouble("a file was lost during the download; run the command again",
+                          Trouble::Retry::at_once);
+    }
+    result_ = snapshots.front();
+    core_.begin_finishing();
+    JobOutcome outcome = co_await builder.finish();
+    if (!outcome) co_await current().finished();
+    co_return outcome;
+  }
+
+  [[nodiscard]] JobSource& current() const { return *sources_.back(); }
+
+  /// One round of the core. When it returns, no attempt is running and the target is closed.
+  JobStep fetch_files(JobVersion* version, SnapshotBuilder* builder) {
+    JobOutcome outcome = co_await current().resolve(version);
+    round_id_ = version->outline.id();
+    if (!outcome) outcome = co_await builder->check_directory(&version->outline);
+    if (!outcome) outcome = co_await reserve(version, builder);
+    const bool opens_target = !outcome && request_.target;
+    if (opens_target) outcome = co_await request_.target->open(&version->tree, &core_.progress());
+    if (outcome) core_.fail(about(current().subject(), outcome)->problem);
+    begin_files();
+    if (core_.window() != nullptr) spawn_own(follow_positions());
+    const auto is_idle = [this] { return core_.is_idle(); };
+    co_await attempts_.until(is_idle);
+    core_.end_round(deps_.core.now());
+    pump();
+    if (opens_target) outcome = co_await request_.target->close(!core_.has_failed());
+    co_return outcome ? outcome : blobs_.stopped();
+  }
+
+  /// Waits until the files may be fetched, or refuses them before anything is evicted.
+  JobStep reserve(const JobVersion* version, const SnapshotBuilder* builder) {
+    const Inventory& inventory = deps_.core.inventory();
+    const WarmOptions& options = request_.options;
+    JobCore::Need need{round_id_ + (options.mount ? " mount" : ""),
+                       current().other_missing_bytes()};
+    need.is_temporary = !options.pin && !options.mount;
+    // With segments and metadata.
+    const auto can_store = [&inventory, bytes = core_.missing_bytes(need)] {
+      return bytes == 0 || inventory.can_make_room(2 * bytes + 16 * limits::MiB);
+    };
+    co_await blobs_.until(can_store, replicas_wait_max);
+    co_await wait_for_copies(core_.missing_bytes(need));
+    while (!core_.has_failed()) {
+      const std::uint64_t bytes = core_.missing_bytes(need);
+      if (auto trouble = builder->check_user_quota(*version, bytes)) co_return trouble;
+      if (bytes > 0 && deps_.core.is_paused()) co_return std::string(paused_refusal);
+      need.tree_bytes = builder->tree_bytes(version->outline);
+      const JobTable::Admission admission = core_.admit(need);
+      if (admission == JobTable::Admission::fetch) break;
+      if (admission == JobTable::Admission::no_room) {
+        if (bytes <= inventory.quota_room_bytes() &&
+            deps_.mounts.make_disk_room(bytes + need.tree_bytes))
+          continue;
+        co_return room_problem(inventory, bytes, need.tree_bytes);
+      }
+      const auto may_retry = [&] { return deps_.table.may_retry(options.job); };
+      co_await blobs_.until(may_retry);
+      need.other_bytes = current().other_missing_bytes();
+    }
+    co_return blobs_.stopped();
+  }
+
+  /// Waits while `bytes` fit only without the files that `get` and `--to` are reading.
+  asio::awaitable<bool> wait_for_copies(std::uint64_t bytes) {
+    return blobs_.until(
+        [this, bytes] {
+          const Inventory& inventory = deps_.core.inventory();
+          if (!core_.keeps_blobs() || bytes <= inventory.room_bytes() ||
+              bytes > inventory.catalog().quota_bytes())
+            return true;
+          const std::uint64_t held = deps_.make_copies_give_way();
+          return bytes <= inventory.room_bytes() || bytes > inventory.room_bytes() + held;
+        },
+        warm_stall_time_max);
+  }
+
+  void begin_files() {
+    if (!core_.has_failed())
+      core_.start(deps_.core.now(), current().files_at_once(),
+                  [this] { return other_positions(); });
+    pump();
+  }
+
+  /// Carries out what the core asks for.
+  void pump() {
+    const TimePoint now = deps_.core.now();
+    while (const auto file = core_.poll_file(now)) spawn_own(attempt(*file));
+    if (const auto position =
+            core_.window() != nullptr ? core_.window()->take_position() : std::nullopt)
+      deps_.lookups.keep(position_name(deps_.core.distributor().self()), {Digest(), *position, ""},
+                         content::SharedLookups::Reach::cluster);
+    if (const auto due = core_.poll_timeout()) {
+      timer_.expires_after(*due - now);
+      on_timer(timer_, [weak = weak_from_this()](boost::system::error_code moved) {
+        if (const auto job = weak.lock(); job && !moved) job->pump();
+      });
+    }
+    if (core_.has_failed()) blobs_.interrupt();
+    if (core_.has_failed() && request_.target) request_.target->interrupt();
+    if (core_.is_idle()) attempts_.notify();
+  }
+
+  asio::awaitable<void> attempt(std::size_t index) {
+    FileFetch file(context_, request_.target.get(), index);
+    JobOutcome outcome = co_await current().fetch(&file);
+    core_.end_attempt(deps_.core.now(), index, about(current().subject(), std::move(outcome)));
+    pump();
+  }
+
+  [[nodiscard]] std::string position_name(const NodeId& node) const {
+    return "warm-position:" + round_id_ + " " + node.to_string();
+  }
+
+  [[nodiscard]] std::vector<std::uint64_t> other_positions() const {
+    std::vector<std::uint64_t> positions;
+    for (const NodeId& node : deps_.core.distributor().gossip().registrar_candidates()) {
+      const auto value = deps_.lookups.last(position_name(node));
+      if (value && node != deps_.core.distributor().self()) positions.push_back(value->size);
+    }
+    return positions;
+  }
+
+  asio::awaitable<void> follow_positions() {
+    const gossip::Gossip& gossip = deps_.core.distributor().gossip();
+    const auto stamp = [&gossip] {
+      return std::pair(gossip.name_write_count(), gossip.registrar_candidates().size());
+    };
+    while (!core_.is_idle()) {
+      const auto has_news = [this, stamp, seen = stamp()] {
+        return core_.is_idle() || stamp() != seen;
+      };
+      core_.window()->positions_changed();
+      pump();
+      co_await deps_.core.waits().until(has_news);
+    }
+  }
+
+  JobDeps deps_;
+  FetchRequest request_;
+  JobCore core_{deps_.core.inventory(), deps_.table, request_.options.job,
+                request_.options.needs_cache(), steady_now() - deps_.core.now()};
+  JobBlobs blobs_{deps_, request_.options, core_};
+  JobContext context_{deps_,  request_.options,         core_, core_.progress(),
+                      blobs_, [this] { begin_files(); }};
+  JobSources sources_;  ///< those that have begun
+  std::string round_id_;
+  SnapshotPtr result_;
+  Waits attempts_{deps_.executor};
+  asio::steady_timer timer_{deps_.executor};
+};
+
+}  // namespace
+
+std::shared_ptr<CacheJob> make_fetch_job(const JobDeps& deps, FetchRequest request) {
+  return std::make_shared<FetchJob>(deps, std::move(request));
+}
+
+}  // namespace waggle::node

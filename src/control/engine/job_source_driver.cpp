@@ -1,0 +1,56 @@
+// The way of a file's bytes to the progress and to the target.
+#include "control/engine/job_source_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+
+namespace waggle::node {
+
+void JobContext::warn_last_known(const std::string& version, std::string_view origin) const {
+  if (options.is_offline) return;
+  progress.warn(version + " is the last known version, which " + std::string(origin) +
+                " has not confirmed; there may be a newer one");
+}
+
+SnapshotPtr JobContext::seal(Snapshot snapshot) const {
+  snapshot.selection = options.selection();
+  snapshot.created_ms = unix_now_ms();
+  return std::make_shared<const Snapshot>(std::move(snapshot));
+}
+
+JobStep FileFetch::begin(std::vector<mirror::PlacedFile> placed) {
+  if (target_ == nullptr || job_.core.has_failed()) co_return job_.blobs.stopped();
+  co_return co_await target_->begin(index_, std::move(placed));
+}
+
+void FileFetch::count(std::uint64_t bytes, content::Source source) const {
+  job_.core.count(job_.deps.core.now(), index_, bytes, source != content::Source::local);
+}
+
+JobStep FileFetch::take(content::BodyPart part) {
+  count(part.size, part.source);
+  if (!is_copied()) co_return std::nullopt;
+  co_return co_await target_->write(index_, part);
+}
+
+JobStep FileFetch::read(content::BlobRef blob) {
+  hold(blob.digest);
+  if (is_needless()) co_return std::nullopt;
+  blob.policy.needs_copy = job_.options.is_get;  // a chunked response cannot use sendfile
+  auto opened = co_await job_.blobs.open(blob);
+  if (!opened) co_return Trouble(opened.error());
+  const content::BlobInfo info = opened->info;
+  if (blob.size.value_or(info.size) != info.size) co_return Trouble(mirror::MirrorError::rejected);
+  if (!blob.size) job_.core.resize(index_, info.size);
+  // It is here, and was verified lately.
+  if (!is_copied() && opened->reader->complete_file_descriptor()) co_return std::nullopt;
+  const JobBlobs::Sink sink = [this, info](content::BodyPart part) {
+    part.source = info.source;
+    return take(part);
+  };
+  if (auto trouble = co_await job_.blobs.drain(std::move(opened->reader), 0, info.size, sink))
+    co_return trouble;
+  co_return co_await job_.blobs.kept(blob.digest, info.size);
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,47 @@
+// The end of every job, whatever its source: records the snapshots, and pins or mounts them.
+#pragma once
+
+#include "control/engine/job_source_driver.hpp"
+
+namespace waggle::node {
+
+/// A job that fails leaves snapshots, pins and mounts as they were.
+class SnapshotBuilder {
+ public:
+  /// @param job  must outlive the object
+  explicit SnapshotBuilder(const JobContext& job)
+      : deps_(job.deps), options_(job.options), progress_(job.progress) {}
+
+  // These three find what would make a download useless.
+  /// Fails a mount whose directory shows another version.
+  [[nodiscard]] JobStep check_directory(const Snapshot* outline);
+  /// Fails if the versions so far, this one and so many bytes more exceed the user's quota.
+  [[nodiscard]] JobOutcome check_user_quota(const JobVersion& version,
+                                            std::uint64_t more_bytes) const;
+  /// What the job's mount adds to the disk for this snapshot.
+  [[nodiscard]] std::uint64_t tree_bytes(const Snapshot& snapshot) const;
+
+  void add(JobVersion version) { made_.push_back(std::move(version)); }
+  /// A trouble that may be retried at once means that damaged blobs have left the cache. @pre add()
+  /// was called
+  [[nodiscard]] JobStep finish();
+
+ private:
+  [[nodiscard]] std::vector<SnapshotPtr> shown() const;
+  /// True if the job mounts the snapshot where it is not shown yet.
+  [[nodiscard]] bool needs_tree(const Snapshot& snapshot) const;
+  /// Fails if the job's pin or mount would undo that of a later command.
+  [[nodiscard]] JobOutcome check_order() const;
+  [[nodiscard]] JobStep record();
+  [[nodiscard]] JobStep mount();
+  [[nodiscard]] JobStep pin();
+
+  const JobDeps& deps_;
+  const WarmOptions& options_;
+  JobProgress& progress_;
+  std::vector<JobVersion> made_;
+  std::vector<const JobVersion*> to_pin_;
+  bool has_volume_ = false;
+};
+
+}  // namespace waggle::node

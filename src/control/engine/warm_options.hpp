@@ -1,0 +1,52 @@
+// What a command asks of its job, whatever the source is.
+#pragma once
+
+#include "control/engine/job_table.hpp"
+#include "control/snapshots/mount_request.hpp"
+#include "control/snapshots/warm_directory.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+namespace waggle::node {
+
+struct WarmOptions {
+  mirror::ModelFilter filter;
+  bool pin = false;
+  std::optional<WarmDirectory> to{};
+  std::optional<MountRequest> mount{};
+  /// Set: only this Authorization header counts, which may be empty, and none of the node's
+  /// credentials give access.
+  std::optional<std::string> caller{};
+  JobId job = 0;
+  bool is_get = false;      ///< the files go to the caller
+  bool is_repair = false;   ///< it fetches the files of a mount that exists, and records nothing
+  bool only_lists = false;  ///< see JobTarget
+  bool is_offline = false;
+  /// An operator has given the command to this node alone, so no recent answer of the origin will
+  /// do.
+  bool asks_afresh = false;
+  bool makes_version = false;           ///< so its pin is the newest, whenever it began
+  std::optional<std::uint32_t> user{};  ///< nullopt: an operator, who has no quota
+  std::uint64_t user_bytes_max = 0;
+
+  [[nodiscard]] bool has_target() const { return to || is_get; }
+  /// A directory that is complete needs the cache no more.
+  [[nodiscard]] bool needs_cache() const { return pin || mount || !has_target(); }
+  /// Somebody waits, so the job does not give way to other readers.
+  [[nodiscard]] bool is_awaited() const { return mount || is_get; }
+  /// See Snapshot::selection.
+  [[nodiscard]] std::string selection() const {
+    return globs(" --include ", " --exclude ").erase(0, 1);
+  }
+  /// One line for each glob, for hashes that tell selections apart.
+  [[nodiscard]] std::string filter_text() const { return globs("\n+", "\n-"); }
+
+ private:
+  [[nodiscard]] std::string globs(const char* include, const char* exclude) const {
+    std::string text;
+    for (const std::string& glob : filter.include) text += include + glob;
+    for (const std::string& glob : filter.exclude) text += exclude + glob;
+    return text;
+  }
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,52 @@
+// Writes and opens the blobs of one publication's job.
+#pragma once
+
+#include "cache/io/store_driver.hpp"
+#include "control/engine/job_source_driver.hpp"
+#include "control/engine/whole_blob_driver.hpp"
+#include "control/snapshots/publication.hpp"
+
+namespace waggle::node {
+
+/// Closes the cache's directories to other users. Blocks.
+[[nodiscard]] bool close_cache(const std::string& data_dir);
+
+class PublicationBlobs {
+ public:
+  using Manifest = std::shared_ptr<const mirror::TreeManifest>;
+
+  /// @param job  must outlive the object
+  PublicationBlobs(const JobContext& job, std::string name)
+      : job_(job), owner_{content::Protocol::object, std::move(name)} {}
+
+  /// Waits until a node that has just started knows the cluster's names.
+  [[nodiscard]] JobStep wait_until_ready();
+  /// Call it before the first blob. A private one closes the cache's directories to other users.
+  [[nodiscard]] JobStep set_publication(Publication publication);
+  /// Holds the blob, and records whose it is. @return how it is read from its holders
+  content::BlobRef adopt(const content::Piece& blob);
+  /// Holds a blob for as long as the result lives, whatever the job's options are.
+  [[nodiscard]] std::shared_ptr<void> hold_briefly(const Digest& digest) const;
+
+  [[nodiscard]] std::unique_ptr<WholeBlob> create() const {
+    return std::make_unique<WholeBlob>(job_.deps);
+  }
+  [[nodiscard]] JobStep commit(WholeBlob* blob);
+  [[nodiscard]] JobStep store(ByteView bytes, content::Piece* stored);
+  /// Deletes the new blobs of a job that has failed and ended.
+  void discard_written();
+
+  /// Null unless it is here.
+  boost::asio::awaitable<cache::BlobHandle> open(Digest digest);
+  /// From the cache or its holders. Null if it cannot be decoded.
+  content::Async<Manifest> read_manifest(content::Piece blob);
+  /// Runs work that may block. False, without running it, once the job has failed.
+  boost::asio::awaitable<bool> on_worker(std::function<bool()> work) const;
+
+ private:
+  const JobContext& job_;
+  mirror::BlobOwner owner_;
+  std::vector<Digest> written_;
+};
+
+}  // namespace waggle::node
