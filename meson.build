@@ -115,7 +115,7 @@ msgpack_include = meson.project_source_root() / get_option('msgpack_prefix') / '
 if fs.exists(msgpack_include / 'msgpack.hpp')
   msgpack_args += '-isystem' + msgpack_include
 elif not cpp.has_header('msgpack.hpp')
-  missing += {'msgpack-cxx': {'apt': 'libmsgpack-cxx-dev (Debian 12, where it would replace Boost: run dev.d/msgpack.sh)',
+  missing += {'msgpack-cxx': {'apt': 'libmsgpack-cxx-dev (Debian 12, where it would replace Boost: run dev.d/build/msgpack.sh)',
     'dnf': 'msgpack-devel', 'conda': 'msgpack-cxx'}}
 endif
 msgpack_dep = declare_dependency(compile_args: msgpack_args)
@@ -162,7 +162,7 @@ if not blake3_dep.found()
   blake3_dep = subproject('blake3').get_variable('blake3_dep')
 endif
 
-# AEGIS is optional: the system's libaegis, or the sources that dev.d/aegis.sh fetches with cargo.
+# AEGIS is optional: the system's libaegis, or the sources that dev.d/build/aegis.sh fetches with cargo.
 aegis_option = get_option('aegis')
 aegis_root = meson.project_source_root() / get_option('aegis_sources')
 aegis_dep = dependency('libaegis', required: aegis_option.disabled() ? aegis_option : false)
@@ -182,12 +182,12 @@ if not has_aegis and aegis_option.allowed() and fs.is_dir(aegis_root)
   aegis_dep = declare_dependency(compile_args: '-isystem' + aegis_include, link_with: aegis_library)
   has_aegis = true
 endif
-aegis_option.require(has_aegis, error_message: 'install a recent libaegis, or install cargo and run dev.d/aegis.sh')
+aegis_option.require(has_aegis, error_message: 'install a recent libaegis, or install cargo and run dev.d/build/aegis.sh')
 if not has_aegis
   aegis_dep = declare_dependency(compile_args: '-DWAGGLE_WITHOUT_AEGIS')
 endif
 summary({
-  'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/aegis.sh fetches it with cargo',
+  'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/build/aegis.sh fetches it with cargo',
   'optimisation': is_quick ? 'reduced by -Dquick=true; not for production' : get_option('optimization'),
   'tests': get_option('tests') ? 'yes' : 'no; -Dtests=true builds them',
 })

@@ -1,4 +1,4 @@
-# The .deb and the .rpm. dev.d/package.sh sets the variables, and runs nfpm beside the installed files in root/.
+# The .deb and the .rpm. dev.d/release/package.sh sets the variables, and runs nfpm beside the installed files in root/.
 name: waggle
 version: ${VERSION}
 arch: ${ARCH}

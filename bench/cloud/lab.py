@@ -19,9 +19,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 tempfile.tempdir = "/dev/shm"
 
-from harness.cluster import Cluster, merged, program  # noqa: E402
-from harness.mock_registry import Authority  # noqa: E402
-from harness.process import Scratch, wait_for  # noqa: E402
+from harness.mocks.mock_registry import Authority  # noqa: E402
+from harness.nodes.cluster import Cluster, merged, program  # noqa: E402
+from harness.runner.process import Scratch, wait_for  # noqa: E402
 from harness.shaping.disk import limited_disk  # noqa: E402
 from harness.shaping.network import limit_transfers  # noqa: E402
 

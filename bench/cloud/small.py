@@ -15,7 +15,7 @@ from unittest import mock
 from cloud import ROWS, RowBench
 from lab import ROOT, Scratch, program, programs_of, report_ratios, start_nodes
 
-from harness.mock_hub import MockHub
+from harness.mocks.mock_hub import MockHub
 
 BLOBS_GOAL, WARM_GOAL = 2, 0.333
 

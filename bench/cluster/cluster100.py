@@ -25,9 +25,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.cluster import make_key, program, to_yaml  # noqa: E402
-from harness.lan import Blobs, unix_socket_request  # noqa: E402
-from harness.process import Scratch, private_net, wait_for  # noqa: E402
+from harness.network.lan import Blobs, unix_socket_request  # noqa: E402
+from harness.nodes.cluster import make_key, program, to_yaml  # noqa: E402
+from harness.runner.process import Scratch, private_net, wait_for  # noqa: E402
 
 def quantile(values, share):
     """Of the sorted values, the one below which `share` of them lie (nearest rank)."""

@@ -15,8 +15,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.lan import Lan  # noqa: E402
-from harness.process import Scratch, end_in_order, wait_for  # noqa: E402
+from harness.network.lan import Lan  # noqa: E402
+from harness.runner.process import Scratch, end_in_order, wait_for  # noqa: E402
 
 GROUP = "239.255.79.47"
 

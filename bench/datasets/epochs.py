@@ -26,12 +26,12 @@ from unittest import mock
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
-from harness.cluster import Cluster, merged  # noqa: E402
+from harness.clients.s3_client import path_of  # noqa: E402
 from harness.datasets.reader import address_of, read_objects, read_shards  # noqa: E402
 from harness.datasets.synthetic import Dataset, SyntheticStore  # noqa: E402
-from harness.objects import BACKED, keys_config, peak_memory_bytes, s3  # noqa: E402
-from harness.process import Scratch, end_in_order, wait_for  # noqa: E402
-from harness.s3_client import path_of  # noqa: E402
+from harness.nodes.cluster import Cluster, merged  # noqa: E402
+from harness.runner.process import Scratch, end_in_order, wait_for  # noqa: E402
+from harness.servers.objects import BACKED, keys_config, peak_memory_bytes, s3  # noqa: E402
 
 KIB, MIB = 1 << 10, 1 << 20
 QUOTA_SHARE = 0.4
@@ -154,7 +154,7 @@ class Epochs:
 
 def release_build(commit: str) -> str:
     """The directory of its programs. The first call builds them."""
-    found = subprocess.run([ROOT / "dev.d" / "release.sh", commit], stdout=subprocess.PIPE, text=True, check=False)
+    found = subprocess.run([ROOT / "dev.d/release/release.sh", commit], stdout=subprocess.PIPE, text=True, check=False)
     if found.returncode != 0:
         sys.exit(found.returncode)
     return found.stdout.strip()
@@ -257,7 +257,7 @@ def main() -> None:
             ("--large-objects", 500, "large objects for quota"),
             ("--large-mib", 4, "their size")):
         parser.add_argument(option, type=int, default=default, help=f"{meaning}; default: {default}")
-    parser.add_argument("--against", metavar="COMMIT", help="a release to compare epochs with; see dev.d/release.sh --list")
+    parser.add_argument("--against", metavar="COMMIT", help="a release to compare with; see dev.d/release/release.sh --list")
     parser.add_argument("rows", nargs="*", help="default: all, or epochs with --against")
     options = parser.parse_args()
     options.rows = options.rows or (["epochs"] if options.against else list(rows))

@@ -7,9 +7,9 @@ from typing import Any
 from peers.swarm.lab import Lab
 from rows import Row
 
-from harness.lan import inside_namespace
-from harness.outside import run
-from harness.process import Scratch
+from harness.network.lan import inside_namespace
+from harness.network.outside import run
+from harness.runner.process import Scratch
 
 SPINE = "wire"  # the switch that Lab makes
 HEADER_BYTES = 66  # Ethernet, IP and TCP with timestamps

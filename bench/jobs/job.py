@@ -16,8 +16,8 @@ from readers import S3_PORT, Readers, waggle
 from rows import SMALL_FILE_BYTES, Row
 from tcp_chain import run_chain
 
-from harness.objects import STORE_KEYS
-from harness.s3_client import S3Client
+from harness.clients.s3_client import S3Client
+from harness.servers.objects import STORE_KEYS
 
 Figures = dict[str, Any]  # numbers, and lists with a number for each node
 

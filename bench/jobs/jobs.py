@@ -26,7 +26,7 @@ from rack import Rack
 from rows import BESIDE_PREFETCH, BOUND_SECONDS, PUBLISH_TREE, PUBLISH_VERSIONS, ROWS, WHOLE, Row
 from summary import compared_as, medians_of, summarise
 
-from harness.cluster import merged
+from harness.nodes.cluster import merged
 
 ROW_OPTIONS = ("nodes", "holders", "mib", "mbit", "rates", "zones", "uplink", "start_gap", "at_once")
 

@@ -12,13 +12,13 @@ from fabric import Fabric
 from peers.swarm.lab import ORIGIN_PORT, Blob, OriginServer
 from rows import Row
 
-from harness.cluster import merged, program
-from harness.hub_content import Lfs
-from harness.lan import unix_get
-from harness.mock_hub import MockHub
-from harness.objects import STORE_KEYS, start_minio, write_private
-from harness.process import Scratch, stop_daemons, wait_for
-from harness.s3_client import S3Client
+from harness.clients.s3_client import S3Client
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.network.lan import unix_get
+from harness.nodes.cluster import merged, program
+from harness.runner.process import Scratch, stop_daemons, wait_for
+from harness.servers.objects import STORE_KEYS, start_minio, write_private
 
 BUCKET, MODEL, PUBLISHED = "weights", "org/model", "waggle://bench"
 

@@ -18,9 +18,9 @@ from peers.swarm.lab import Blob
 from rack import BUCKET, MODEL, PUBLISHED, Rack
 from rows import Row
 
-from harness.objects import STORE_KEYS, tool
-from harness.process import clean_environment
-from harness.s3_client import S3Client
+from harness.clients.s3_client import S3Client
+from harness.runner.process import clean_environment
+from harness.servers.objects import STORE_KEYS, tool
 
 MIRROR, HUB_PORT, S3_PORT = (f"http://127.0.0.1:{port}" for port in (30000, 30002, 30006))
 ENVIRONMENT = {"AWS_ACCESS_KEY_ID": STORE_KEYS.access, "AWS_SECRET_ACCESS_KEY": STORE_KEYS.secret, "no_proxy": "*",

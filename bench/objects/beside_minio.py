@@ -17,10 +17,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 # lab comes first: it puts the harness on the path.
 from lab import Scratch, report
-from harness.cases import Context
-from harness.cluster import merged, program
-from harness.objects import BACKED, LOCAL, NODE_KEYS, STORE_KEYS, Store, create_local_bucket, s3, start_nodes
-from harness.s3_client import S3Client, path_of, texts
+from harness.clients.s3_client import S3Client, path_of, texts
+from harness.nodes.cluster import merged, program
+from harness.runner.cases import Context
+from harness.servers.objects import BACKED, LOCAL, NODE_KEYS, STORE_KEYS, Store, create_local_bucket, s3, start_nodes
 
 PAGE_KEYS = 1000
 PAGE_GOAL_MS = 50

@@ -21,11 +21,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 # lab comes first: it puts the harness on the path.
 from lab import Scratch, cpu_seconds, peak_mib, report
-from harness.clients import HOST, http_get
-from harness.cluster import MIRROR_PORT, Cluster, program
-from harness.mock_registry import MockRegistry
-from harness.objects import LOCAL, OBJECTS_PORT, create_local_bucket, s3
-from harness.process import Timeout, end_in_order, wait_for
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import MIRROR_PORT, Cluster, program
+from harness.runner.process import Timeout, end_in_order, wait_for
+from harness.servers.objects import LOCAL, OBJECTS_PORT, create_local_bucket, s3
 
 SIZE_BYTES = 8 << 10
 FEW_OBJECTS = 1000

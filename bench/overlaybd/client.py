@@ -2,7 +2,7 @@
 """One container's reads: `client.py JOB`, where JOB is JSON. It prints "ready", waits for a line on stdin, opens the
 layer, reads, and prints one line of JSON. Every byte is checked.
 
-JOB: "url" at the registry, "p2p" or "refill" as harness/overlaybd.py takes them, "file" with the same content; and
+JOB: "url" at the registry, "p2p" or "refill" as harness/clients/overlaybd.py takes them, "file" with the same content; and
 either "scan", the bytes of each read, or "random", the sizes of reads that take turns, "count" of each, and "seed"."""
 
 import hashlib
@@ -14,7 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "e2e"))
 
-from harness.overlaybd import PAGE, TAR_HEADER, Layer  # noqa: E402
+from harness.clients.overlaybd import PAGE, TAR_HEADER, Layer  # noqa: E402
 
 
 def timed(read, *place):

@@ -2,7 +2,7 @@
 """Containers that read their image while they run: overlaybd's reads through waggle beside the same reads without.
 
 `./dev bench overlaybd scan`, as root. Three nodes on a switch, each with a client that asks as overlaybd does
-(tests/e2e/harness/overlaybd.py); the registry lies behind a round trip of 20 ms and gives 4 MB/s to each connection.
+(tests/e2e/harness/clients/overlaybd.py); the registry lies behind a round trip of 20 ms and gives 4 MB/s to each connection.
 
 scan    one thread per node reads a whole file, all nodes at once, as peerd's `scanner`:
         direct  from the registry's storage, as overlaybd without p2pConfig: its cache fetches 256 KiB at a time
@@ -22,8 +22,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path[:0] = [os.path.join(ROOT, "tests", "e2e"), os.path.join(ROOT, "bench", "peers", "swarm")]
 
-from harness.overlaybd import REFILL  # noqa: E402
-from harness.process import Scratch, wait_for  # noqa: E402
+from harness.clients.overlaybd import REFILL  # noqa: E402
+from harness.runner.process import Scratch, wait_for  # noqa: E402
 
 from lab import Blob  # noqa: E402
 from meters import machine_ticks  # noqa: E402

@@ -9,9 +9,9 @@ import subprocess
 import sys
 import time
 
-from harness.lan import MIRROR
-from harness.overlaybd import ecr_target
-from harness.process import wait_for
+from harness.clients.overlaybd import ecr_target
+from harness.network.lan import MIRROR
+from harness.runner.process import wait_for
 
 from lab import ORIGIN_PORT, Lab, OriginServer, listens
 from systems.waggle import start_together, waggled

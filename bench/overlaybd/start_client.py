@@ -13,7 +13,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "e2e"))
 
-from harness.overlaybd import REFILL, Layer, start_reads
+from harness.clients.overlaybd import REFILL, Layer, start_reads
 
 READ_COUNT = 135
 PATIENCE_SECONDS = 60

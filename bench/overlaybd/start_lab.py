@@ -6,9 +6,9 @@ import json
 import pathlib
 import time
 
-from harness.cluster import merged, program
-from harness.lan import MIRROR
-from harness.process import Process, Scratch, wait_for
+from harness.network.lan import MIRROR
+from harness.nodes.cluster import merged, program
+from harness.runner.process import Process, Scratch, wait_for
 from peers.swarm.lab import ORIGIN_PORT, REPOSITORY, Blob, Lab, OriginServer
 from place import ORIGIN, Client, Nodes, complete_bytes, registry_locations, through_waggle
 

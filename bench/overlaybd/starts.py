@@ -23,7 +23,7 @@ from collections.abc import Iterator
 sys.path.extend(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", path)
                 for path in ("../tests/e2e", "peers/swarm", "."))
 
-from harness.process import Scratch, end_in_order
+from harness.runner.process import Scratch, end_in_order
 from peers.swarm.swarm import attempt, publish, rounded, stamp
 from place import QUEUE_MS, URL_STYLES
 from start_lab import MIB, Content, Figures, StartLab

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 # lab comes first: it puts the harness on the path.
 from lab import Scratch, report
 from harness.paired.runner import Result, run_seeds
-from harness.process import end_in_order
+from harness.runner.process import end_in_order
 
 Bound = tuple[float, float]  # a factor of the direct time, and seconds in addition
 USUAL: Bound = (1.5, 0.3)

@@ -21,10 +21,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.cluster import Cluster  # noqa: E402
-from harness.mock_registry import MockRegistry  # noqa: E402
-from harness.namespace import enter_private_network  # noqa: E402
-from harness.process import Scratch  # noqa: E402
+from harness.mocks.mock_registry import MockRegistry  # noqa: E402
+from harness.network.namespace import enter_private_network  # noqa: E402
+from harness.nodes.cluster import Cluster  # noqa: E402
+from harness.runner.process import Scratch  # noqa: E402
 
 GiB = 1 << 30
 NGINX = """user root; worker_processes auto; daemon off; pid {home}/pid; error_log {home}/error.log warn; worker_rlimit_nofile 8192;

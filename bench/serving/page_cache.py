@@ -15,12 +15,12 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
-from harness.cases import Context  # noqa: E402
-from harness.hub_content import Lfs  # noqa: E402
-from harness.image import MIB  # noqa: E402
-from harness.mock_hub import MockHub  # noqa: E402
+from harness.mocks.hub_content import Lfs  # noqa: E402
+from harness.mocks.mock_hub import MockHub  # noqa: E402
 from harness.operations.commands import run, start_nodes  # noqa: E402
-from harness.process import Scratch  # noqa: E402
+from harness.origins.image import MIB  # noqa: E402
+from harness.runner.cases import Context  # noqa: E402
+from harness.runner.process import Scratch  # noqa: E402
 
 SHARD_MIB = 512
 

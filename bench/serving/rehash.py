@@ -23,13 +23,13 @@ from typing import Any
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
-from harness.cases import Context  # noqa: E402
-from harness.clients import http_get  # noqa: E402
-from harness.image import MIB  # noqa: E402
-from harness.objects import BACKED, s3  # noqa: E402
+from harness.clients.basic import http_get  # noqa: E402
 from harness.operations.commands import restart, run  # noqa: E402
 from harness.operations.job_sources import JobSource  # noqa: E402
-from harness.process import Scratch  # noqa: E402
+from harness.origins.image import MIB  # noqa: E402
+from harness.runner.cases import Context  # noqa: E402
+from harness.runner.process import Scratch  # noqa: E402
+from harness.servers.objects import BACKED, s3  # noqa: E402
 
 
 def stat_fields(directory: pathlib.Path) -> list[str]:

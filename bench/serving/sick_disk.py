@@ -21,11 +21,11 @@ from typing import Any
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.all_ports import AllPorts  # noqa: E402
-from harness.cases import Context  # noqa: E402
-from harness.image import MIB  # noqa: E402
-from harness.process import Scratch, wait_for  # noqa: E402
-from harness.sick_disk import wait_state  # noqa: E402
+from harness.nodes.all_ports import AllPorts  # noqa: E402
+from harness.nodes.sick_disk import wait_state  # noqa: E402
+from harness.origins.image import MIB  # noqa: E402
+from harness.runner.cases import Context  # noqa: E402
+from harness.runner.process import Scratch, wait_for  # noqa: E402
 
 LIVEZ_MS_MAX = 100
 SEGMENT_NAMES_MAX = 262_144

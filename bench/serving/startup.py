@@ -20,11 +20,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.cluster import Cluster  # noqa: E402
-from harness.clients import http_get  # noqa: E402
-from harness.image import MIB, make_image  # noqa: E402
-from harness.process import Scratch, wait_for  # noqa: E402
-from harness.registry import Registry  # noqa: E402
+from harness.clients.basic import http_get  # noqa: E402
+from harness.nodes.cluster import Cluster  # noqa: E402
+from harness.origins.image import MIB, make_image  # noqa: E402
+from harness.runner.process import Scratch, wait_for  # noqa: E402
+from harness.servers.registry import Registry  # noqa: E402
 
 QUOTA = 200 * MIB
 ANNOUNCED_MAX = 65_536  # a node tells the cluster of no more blobs: limits::ids_per_origin_max

@@ -14,16 +14,16 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from harness.clients import Containerd, Skopeo  # noqa: E402
-from harness.cluster import ROOT, Cluster, program  # noqa: E402
-from harness.flash_crowd import checks, flash_crowd, make_clients, release  # noqa: E402
-from harness.hub_clients import hashes_in, hashes_of  # noqa: E402
-from harness.image import MIB, make_image  # noqa: E402
-from harness.mock_hub import Lfs, MockHub  # noqa: E402
+from harness.clients.basic import Containerd, Skopeo  # noqa: E402
+from harness.clients.hub_clients import hashes_in, hashes_of  # noqa: E402
+from harness.mocks.mock_hub import Lfs, MockHub  # noqa: E402
+from harness.nodes.cluster import ROOT, Cluster, program  # noqa: E402
+from harness.nodes.flash_crowd import checks, flash_crowd, make_clients, release  # noqa: E402
 from harness.operations.commands import run as run_waggle  # noqa: E402
 from harness.operations.trees import change_values, describe_tree, write_tree  # noqa: E402
-from harness.process import Scratch, end_in_order  # noqa: E402
-from harness.registry import Registry  # noqa: E402
+from harness.origins.image import MIB, make_image  # noqa: E402
+from harness.runner.process import Scratch, end_in_order  # noqa: E402
+from harness.servers.registry import Registry  # noqa: E402
 
 RATE = 40_000_000
 LOGS = os.path.join(ROOT, "build", "demo-logs")

@@ -15,9 +15,9 @@ import xml.etree.ElementTree
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from harness.clients import http_get, http_request  # noqa: E402
-from harness.cluster import Cluster  # noqa: E402
-from harness.process import Scratch, free_port, wait_for  # noqa: E402
+from harness.clients.basic import http_get, http_request  # noqa: E402
+from harness.nodes.cluster import Cluster  # noqa: E402
+from harness.runner.process import Scratch, free_port, wait_for  # noqa: E402
 
 KNOWN = {}  # test: why waggled does not pass it
 SUITE_SECONDS_MAX = 300

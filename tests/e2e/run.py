@@ -11,11 +11,11 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 
-from harness.case_lists import listed_names  # noqa: E402
-from harness.cases import CASES  # noqa: E402
-from harness.cluster import ROOT  # noqa: E402
-from harness.process import end_in_order  # noqa: E402
-from harness.runner import run_cases  # noqa: E402
+from harness.nodes.cluster import ROOT  # noqa: E402
+from harness.runner.case_lists import listed_names  # noqa: E402
+from harness.runner.cases import CASES  # noqa: E402
+from harness.runner.process import end_in_order  # noqa: E402
+from harness.runner.runner import run_cases  # noqa: E402
 
 
 def load_cases():

@@ -4,9 +4,9 @@ import json
 import os
 
 from control_plane import ControlPlane
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART, GOOD, render
-from harness.cluster import ROOT
+from harness.deployment.chart import CHART, GOOD, render
+from harness.nodes.cluster import ROOT
+from harness.runner.cases import case, expect, expect_equal
 from lab import CONTROL, Lab
 
 ALLOWED = {("", "events"): {"create", "patch"}, ("discovery.k8s.io", "endpointslices"): {"get", "list", "watch"}}

@@ -4,11 +4,11 @@ import json
 import time
 
 from control_plane import ControlPlane
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART
-from harness.clients import http_get
-from harness.lan import MIRROR
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.deployment.chart import CHART
+from harness.network.lan import MIRROR
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 from lab import CONTROL, Lab
 from pod import Pod
 

@@ -6,9 +6,9 @@ import json
 import os
 import subprocess
 
-from harness.chart import helm
-from harness.cluster import ROOT
-from harness.process import wait_for
+from harness.deployment.chart import helm
+from harness.nodes.cluster import ROOT
+from harness.runner.process import wait_for
 
 BIN = os.environ.get("WAGGLE_KUBE_BIN", os.path.join(ROOT, ".deps", "kube", "bin"))
 SERVICE_NET, API_SERVICE, POD_NET = "10.96.0.0/16", "10.96.0.1", "10.244.0.0/16"
@@ -20,12 +20,12 @@ AUDIT = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["Requ
 def tool(name):
     path = os.path.join(BIN, name)
     if not os.path.exists(path):
-        raise AssertionError(f"{path} is missing: run dev.d/kube_tools.sh")
+        raise AssertionError(f"{path} is missing: run dev.d/tools/kube_tools.sh")
     return path
 
 
 class ControlPlane:
-    """On `host` (of harness.lan), at `address`; everything ends with the host's scratch."""
+    """On `host` (of harness.network.lan), at `address`; everything ends with the host's scratch."""
 
     def __init__(self, host, address):
         self.host, self.address = host, address

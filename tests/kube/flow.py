@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The cluster of `./dev kube up`, until SIGTERM: a control plane and three machines with containerd and kubelet.
 
-dev.d/kube.sh starts it in the background, reads what it writes to `build/kube/cluster`, and ends it."""
+dev.d/test/kube.sh starts it in the background, reads what it writes to `build/kube/cluster`, and ends it."""
 
 import json
 import os
@@ -12,11 +12,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "e2e"), HERE]
 
 from control_plane import ControlPlane  # noqa: E402
-from harness.cases import Context  # noqa: E402
-from harness.clients import HOST  # noqa: E402
-from harness.cluster import ROOT  # noqa: E402
-from harness.image import MIB, make_image  # noqa: E402
-from harness.process import Scratch, wait_for  # noqa: E402
+from harness.clients.basic import HOST  # noqa: E402
+from harness.nodes.cluster import ROOT  # noqa: E402
+from harness.origins.image import MIB, make_image  # noqa: E402
+from harness.runner.cases import Context  # noqa: E402
+from harness.runner.process import Scratch, wait_for  # noqa: E402
 from kubelet import KubeNode  # noqa: E402
 from lab import CONTROL, REGISTRY, Lab  # noqa: E402
 

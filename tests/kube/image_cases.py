@@ -6,12 +6,12 @@ import re
 import socket
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.chart import configurations, render
-from harness.clients import HOST
-from harness.cluster import make_key, program, to_yaml
-from harness.image import MIB, make_image
-from harness.process import wait_for
+from harness.clients.basic import HOST
+from harness.deployment.chart import configurations, render
+from harness.nodes.cluster import make_key, program, to_yaml
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 from lab import REGISTRY, Lab, pull
 
 WAGGLE = "localhost/waggle:0.5.0"

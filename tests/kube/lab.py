@@ -2,9 +2,9 @@
 
 import os
 
-from harness.clients import HOST
-from harness.lan import Lan
-from harness.registry import Registry
+from harness.clients.basic import HOST
+from harness.network.lan import Lan
+from harness.servers.registry import Registry
 from machine import IMAGE, Machine
 
 NET = "10.77.0"

@@ -1,10 +1,10 @@
-"""One machine of a cluster: a host of harness.lan with processes, mounts and a containerd of its own."""
+"""One machine of a cluster: a host of harness.network.lan with processes, mounts and a containerd of its own."""
 
 import os
 import subprocess
 
-from harness.cluster import ROOT
-from harness.process import wait_for
+from harness.nodes.cluster import ROOT
+from harness.runner.process import wait_for
 
 IMAGE = os.path.join(ROOT, "build", "waggle-image.tar")
 # Directories that containerd, runc and waggle write to.

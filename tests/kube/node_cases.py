@@ -6,15 +6,15 @@ import os
 import threading
 
 from flow import NODES, start_cluster, values
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART
-from harness.clients import HOST, http_get
-from harness.hub_clients import file_url
-from harness.hub_content import Lfs
-from harness.image import MIB, make_image
-from harness.mock_hub import MockHub
-from harness.process import wait_for
-from harness.trees import snapshot
+from harness.clients.basic import HOST, http_get
+from harness.clients.hub_clients import file_url
+from harness.deployment.chart import CHART
+from harness.deployment.trees import snapshot
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 from lab import NET, pull
 
 

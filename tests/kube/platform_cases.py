@@ -7,11 +7,11 @@ import re
 import subprocess
 
 from flow import NODES, start_cluster, values
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART
-from harness.cluster import ROOT
-from harness.image import MIB, make_image
-from harness.process import wait_for
+from harness.deployment.chart import CHART
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 from lab import pull
 from node_cases import rolled_out
 

@@ -4,8 +4,8 @@ import json
 import os
 
 from control_plane import API_SERVICE
-from harness.cluster import merged, program
-from harness.lan import LanNode
+from harness.network.lan import LanNode
+from harness.nodes.cluster import merged, program
 
 ACCOUNT_DIR = "/run/secrets/kubernetes.io/serviceaccount"
 # Pods see these files at a fixed place; this machine has none there.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Cases on real machines and a real Kubernetes: `run.py [name] [--list] [--json FILE]`.
 
-Needs root, `./dev image` and dev.d/kube_tools.sh; `./dev kube test` prepares them."""
+Needs root, `./dev image` and dev.d/tools/kube_tools.sh; `./dev kube test` prepares them."""
 
 import importlib
 import os
@@ -11,7 +11,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "e2e"), HERE]
 
 import run as e2e  # noqa: E402  tests/e2e/run.py
-from harness.cases import CASES, on_host_network  # noqa: E402
+from harness.runner.cases import CASES, on_host_network  # noqa: E402
 
 
 def load_cases():

@@ -6,16 +6,16 @@ import json
 import os
 
 from flow import start_cluster, values
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART
-from harness.clients import http_get
-from harness.cluster import ROOT
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.objects import LOCAL, NODE_KEYS
-from harness.process import wait_for
-from harness.s3_client import S3Client
+from harness.clients.basic import http_get
+from harness.clients.s3_client import S3Client
+from harness.deployment.chart import CHART
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL, NODE_KEYS
 from lab import NET
 from node_cases import rolled_out
 

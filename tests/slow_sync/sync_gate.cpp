@@ -1,5 +1,5 @@
 // fsync() waits while a line of the file $SYNC_GATE is a part of its path. End-to-end cases preload
-// this into waggled; see harness/sync_gate.py.
+// this into waggled; see harness/nodes/sync_gate.py.
 #include <sys/syscall.h>
 #include <unistd.h>
 

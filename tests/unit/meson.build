@@ -13,7 +13,7 @@ foreach folder : ['base', 'http', 'gossip', 'transfer', 'cache', 'mirror', 'obje
   subdir(folder)
 endforeach
 
-combine_tests = [python, files('../../dev.d/combine_tests.py'), '@OUTPUT@', '@INPUT@']
+combine_tests = [python, files('../../dev.d/build/combine_tests.py'), '@OUTPUT@', '@INPUT@']
 unit_executables = []
 slow_unit_executables = []
 foreach name, program : unit_programs

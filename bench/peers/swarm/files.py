@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
-from harness.process import Scratch, end_in_order, wait_for  # noqa: E402
+from harness.runner.process import Scratch, end_in_order, wait_for  # noqa: E402
 
 from lab import Blob, Lab  # noqa: E402
 from meters import Meter  # noqa: E402

@@ -5,8 +5,8 @@ import hashlib
 import os
 import socket
 
-from harness.lan import Lan
-from harness.process import wait_for
+from harness.network.lan import Lan
+from harness.runner.process import wait_for
 
 ORIGIN_PORT = 8000
 REPOSITORY = "team/app"

@@ -7,8 +7,8 @@ import re
 import threading
 import time
 
-from harness.lan import inside_namespace
-from harness.outside import run
+from harness.network.lan import inside_namespace
+from harness.network.outside import run
 
 _SAMPLE_SECONDS = 0.1
 _MEMORY_SECONDS = 0.5

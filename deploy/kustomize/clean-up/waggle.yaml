@@ -1,4 +1,4 @@
-# Made from deploy/helm/waggle by dev.d/manifests.sh: change the chart.
+# Made from deploy/helm/waggle by dev.d/release/manifests.sh: change the chart.
 apiVersion: v1
 kind: Namespace
 metadata:

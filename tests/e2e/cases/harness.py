@@ -10,13 +10,13 @@ import sys
 import threading
 import time
 
-from harness import clients
-from harness.cases import case, expect, expect_equal
-from harness.cluster import merged, to_yaml
-from harness.image import MIB
-from harness.metrics import Metrics
-from harness.process import Scratch, wait_for
-from harness.token_auth import PrivateRegistry
+from harness.clients import basic as clients
+from harness.nodes.cluster import merged, to_yaml
+from harness.nodes.metrics import Metrics
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import Scratch, wait_for
+from harness.servers.token_auth import PrivateRegistry
 
 
 def _blob_url(registry, image, blob):
@@ -164,7 +164,7 @@ def _(context):
 @case("leaving a scratch directory ends its processes and removes it, also on SIGTERM")
 def _(context):
     script = ("import signal, sys; sys.path.insert(0, sys.argv[1])\n"
-              "from harness.process import Scratch\n"
+              "from harness.runner.process import Scratch\n"
               "signal.signal(signal.SIGTERM, lambda *_: sys.exit(3))\n"
               "with Scratch('waggle-selftest-') as scratch:\n"
               "    child = scratch.start('sleeper', ['sleep', '1000'])\n"

@@ -6,10 +6,10 @@ import pathlib
 import subprocess
 import sys
 
-from harness.case_lists import listed_names
-from harness.cases import CASES, case, expect, expect_equal
-from harness.cluster import ROOT
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import ROOT
+from harness.runner.case_lists import listed_names
+from harness.runner.cases import CASES, case, expect, expect_equal
 
 HERE = pathlib.Path(ROOT, "tests", "e2e")
 SAMPLE_RUNNER = """

@@ -8,7 +8,7 @@ import time
 
 from reader import Reader
 
-from harness.process import wait_for
+from harness.runner.process import wait_for
 
 EVERY_SCENARIO = ("flash", "spread", "killed", "stalled", "slow", "warm")
 

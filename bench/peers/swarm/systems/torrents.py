@@ -5,7 +5,7 @@ import os
 
 import torrent
 
-from harness.process import wait_for
+from harness.runner.process import wait_for
 
 from .base import ProcessSystem
 

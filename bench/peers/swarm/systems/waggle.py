@@ -7,8 +7,8 @@ import time
 from lab import ORIGIN_PORT, OriginServer
 from reader import Reader
 
-from harness.cluster import merged, program
-from harness.process import wait_for
+from harness.nodes.cluster import merged, program
+from harness.runner.process import wait_for
 
 from .base import EVERY_SCENARIO, HttpSystem
 

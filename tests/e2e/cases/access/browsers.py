@@ -4,15 +4,15 @@ import contextlib
 import http.client
 import json
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_pull, http_request
-from harness.cluster import MIRROR_PORT, OPS_PORT, merged
-from harness.mock_hub import MockHub, Response
-from harness.mock_pulls import mock_with_image
-from harness.objects import BACKED, Relay, Store, idle_nodes, s3, start_nodes, wait_cached
+from harness.clients.basic import http_get, http_pull, http_request
+from harness.clients.s3_client import error_code
+from harness.mocks.mock_hub import MockHub, Response
+from harness.mocks.mock_pulls import mock_with_image
+from harness.nodes.cluster import MIRROR_PORT, OPS_PORT, merged
 from harness.operations.browser import Browser
-from harness.process import wait_for
-from harness.s3_client import error_code
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Relay, Store, idle_nodes, s3, start_nodes, wait_cached
 
 BROWSER = {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 Chrome/120.0.0.0 Safari/537.36"}
 FOREIGN = [{"Origin": "http://other.test"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"},

@@ -13,15 +13,15 @@ import urllib.parse
 import zlib
 
 from harness.access.grants import BUCKETS, GrantSite, delete_batch, keys_of, post_delete, rclone_words, run_client
-from harness.cases import Skip, case, expect, expect_equal, long_case
-from harness.cluster import program
-from harness.image import MIB
-from harness.needs import needs_mounts
-from harness.objects import BACKED, LOCAL, Store, idle_nodes, s3, start_nodes, tool
+from harness.clients.s3_client import Keys, error_code, path_of, texts
+from harness.nodes.cluster import program
 from harness.operations.commands import run
 from harness.operations.csi_client import OK, CsiDriver
-from harness.process import clean_environment, private_net
-from harness.s3_client import Keys, error_code, path_of, texts
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal, long_case
+from harness.runner.needs import needs_mounts
+from harness.runner.process import clean_environment, private_net
+from harness.servers.objects import BACKED, LOCAL, Store, idle_nodes, s3, start_nodes, tool
 
 
 BOTO3_ROUND_TRIP = """

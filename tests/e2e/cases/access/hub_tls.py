@@ -4,14 +4,14 @@ import ssl
 import subprocess
 import urllib.request
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import HUGGINGFACE_PORT, program
-from harness.hub_clients import expect_snapshot, hashes_in, hashes_of, model_files
-from harness.mock_hub import MockHub
-from harness.namespace import enter_private_network
-from harness.objects import idle_nodes, tls_config, write_private
-from harness.process import clean_environment
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import expect_snapshot, hashes_in, hashes_of, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.network.namespace import enter_private_network
+from harness.nodes.cluster import HUGGINGFACE_PORT, program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment
+from harness.servers.objects import idle_nodes, tls_config, write_private
 
 
 def start_with_certificate(context, address=None):

@@ -11,10 +11,10 @@ from harness.access.grants import BUCKETS, OPERATIONS, READ, WRITE, GrantSite, T
 from harness.access.origins import ANONYMOUS, COLLEAGUE, FORGER, LATECOMER, OWNER, STRANGER
 from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES, PLAIN_URL
 from harness.access.tenants import WARM, Cell, Tenants, in_parallel, state_of
-from harness.cases import case, expect, long_case
-from harness.clients import http_get
-from harness.objects import NODE_KEYS
+from harness.clients.basic import http_get
 from harness.operations.trees import User, open_to_users, write_tree
+from harness.runner.cases import case, expect, long_case
+from harness.servers.objects import NODE_KEYS
 
 # (what, whose it is, who brings it in). The node's credentials open what belongs to "fleet". They serve an anonymous caller
 # only under `open`; under `challenge`, `warm` is the only way in that uses them for images and models.

@@ -3,15 +3,15 @@
 import os
 import pathlib
 
-from harness.activation import Activated
-from harness.cases import case, expect, expect_equal
-from harness.chart import render
-from harness.clients import http_get
-from harness.cluster import MIRROR_PORT, program
-from harness.image import MIB, make_image, sha256_file
+from harness.clients.basic import http_get
+from harness.deployment.chart import render
+from harness.network.site import ADDRESSES, Site, waggle_json, write
+from harness.nodes.activation import Activated
+from harness.nodes.cluster import MIRROR_PORT, program
 from harness.operations.doctor import doctor, expect_diagnosis
 from harness.origins.content import Layer
-from harness.site import ADDRESSES, Site, waggle_json, write
+from harness.origins.image import MIB, make_image, sha256_file
+from harness.runner.cases import case, expect, expect_equal
 
 ADDRESS = ADDRESSES["mirror.test"]
 SECURE = f"https://mirror.test:{MIRROR_PORT}"

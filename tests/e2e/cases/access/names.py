@@ -11,13 +11,13 @@ from harness.access import content, routes
 from harness.access.content import PROTOCOLS
 from harness.access.origins import ANONYMOUS, FORGER, OWNER
 from harness.access.tenants import Tenants, in_parallel, send_to_socket, socket_api, state_of
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import http_get
-from harness.image import MIB
-from harness.mock_hub import Response as HubResponse
-from harness.mock_registry import Response
+from harness.clients.basic import http_get
+from harness.mocks.mock_hub import Response as HubResponse
+from harness.mocks.mock_registry import Response
 from harness.operations.leaks import get_routes, start_warm
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 EVENTS = "/api/v1/events"
 

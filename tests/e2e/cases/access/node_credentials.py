@@ -3,11 +3,11 @@
 import contextlib
 import http.client
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import HUGGINGFACE_PORT
-from harness.mock_hub import MockHub, Response
-from harness.objects import BACKED, Store, s3, start_nodes, write_private
-from harness.s3_client import error_code
+from harness.clients.s3_client import error_code
+from harness.mocks.mock_hub import MockHub, Response
+from harness.nodes.cluster import HUGGINGFACE_PORT
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, Store, s3, start_nodes, write_private
 
 PATHS_INFO = "/api/models/a/b/paths-info/main"
 

@@ -10,12 +10,12 @@ from harness.access.origins import ACCOUNTS, ANONYMOUS, COLLEAGUE, OBJECT_HEADER
 from harness.access.routes import (CLAIMING_MODEL, CLAIMING_REPOSITORY, IMPOSTOR_REGISTRY, IMPOSTOR_URL, OTHER_REPOSITORY,
                                    leak_in, own_route, receive)
 from harness.access.tenants import WARM, Tenants, access, in_parallel, socket_api, state_of
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import http_get
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_registry import ranged
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_registry import ranged
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 CLAIMING_ROUTES = (IMPOSTOR_REGISTRY, IMPOSTOR_URL, CLAIMING_MODEL)
 

@@ -4,10 +4,10 @@ import contextlib
 import http.client
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import HUGGINGFACE_PORT
-from harness.mock_hub import MockHub
-from harness.objects import BACKED, OBJECTS_PORT, Store, start_nodes
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import HUGGINGFACE_PORT
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, OBJECTS_PORT, Store, start_nodes
 
 
 def ask_proxy(node, port, method, target, headers=None):

@@ -6,13 +6,13 @@ import pathlib
 import subprocess
 
 from harness.access.tenants import socket_api
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import program
-from harness.mock_hub import MockHub, Response
-from harness.objects import idle_nodes, s3, write_private
-from harness.process import clean_environment
-from harness.s3_client import Keys
+from harness.clients.basic import http_get
+from harness.clients.s3_client import Keys
+from harness.mocks.mock_hub import MockHub, Response
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment
+from harness.servers.objects import idle_nodes, s3, write_private
 
 
 class Scene:

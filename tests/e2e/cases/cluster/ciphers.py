@@ -1,14 +1,14 @@
 """A build without AEGIS beside one with it. WAGGLE_AEGIS_BUILD names the directory of the latter; see
-dev.d/install_test.sh."""
+dev.d/test/install_test.sh."""
 
 import concurrent.futures
 import os
 
-from harness.cases import case, expect
-from harness.clients import http_get
-from harness.cluster import program
-from harness.lan import MIRROR, Blobs, Lan
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.network.lan import MIRROR, Blobs, Lan
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect
+from harness.runner.process import wait_for
 
 AEGIS_BUILD = os.environ.get("WAGGLE_AEGIS_BUILD")
 GROUP, REGISTRY = "239.255.79.48", "10.9.0.9:8000"

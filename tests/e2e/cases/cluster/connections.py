@@ -5,12 +5,12 @@ import json
 import os
 import subprocess
 
-from harness.cases import alone, case, expect, expect_equal, long_case
-from harness.clients import http_pull
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
-from harness.needs import needs_mounts
-from harness.process import wait_for
+from harness.clients.basic import http_pull
+from harness.mocks.mock_registry import MockRegistry
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_equal, long_case
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
 from harness.shaping.disk import limited_disk
 from harness.shaping.network import connections_to, limit_transfers
 

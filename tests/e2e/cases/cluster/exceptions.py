@@ -3,11 +3,11 @@
 import contextlib
 import http.client
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import program
-from harness.mock_pulls import mock_with_image
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_pulls import mock_with_image
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 def register(place, fault):

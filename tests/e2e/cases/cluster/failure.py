@@ -4,11 +4,11 @@ import http.client
 import signal
 import time
 
-from harness.cases import alone, case, expect, expect_equal
-from harness.clients import HOST, Skopeo, WrongContent, http_get, http_pull
-from harness.flash_crowd import make_clients, release
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import HOST, Skopeo, WrongContent, http_get, http_pull
+from harness.nodes.flash_crowd import make_clients, release
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_equal
+from harness.runner.process import wait_for
 
 EXTENT = 16 * MIB
 

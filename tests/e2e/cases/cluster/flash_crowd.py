@@ -2,10 +2,10 @@
 
 import os
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal, long_case
-from harness.clients import Skopeo, http_pull
-from harness.flash_crowd import checks, flash_crowd, make_clients
-from harness.image import MIB
+from harness.clients.basic import Skopeo, http_pull
+from harness.nodes.flash_crowd import checks, flash_crowd, make_clients
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal, long_case
 
 
 # Programs under sanitizers (./dev asan-e2e) are so slow that the processors decide who fetches what, not the swarm.

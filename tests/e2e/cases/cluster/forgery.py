@@ -6,11 +6,11 @@ import os
 import signal
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.namespace import Evil, LyingDns, enter_private_network
-from harness.process import wait_for
-from harness.store import Store
+from harness.clients.basic import http_get
+from harness.mocks.store import Store
+from harness.network.namespace import Evil, LyingDns, enter_private_network
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 METADATA, GOOD, OTHER, INNER = "169.254.169.254", "198.51.100.7", "198.51.100.8", "127.0.0.66"
 DIGEST = "sha256:" + hashlib.sha256(b"wanted").hexdigest()

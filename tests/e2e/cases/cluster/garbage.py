@@ -7,12 +7,12 @@ import json
 import os
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_pull
-from harness.cluster import GOSSIP_PORT, Cluster, Node, make_key, program
-from harness.image import MIB
-from harness.outside import Outside, blaster
-from harness.process import wait_for
+from harness.clients.basic import http_pull
+from harness.network.outside import Outside, blaster
+from harness.nodes.cluster import GOSSIP_PORT, Cluster, Node, make_key, program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 COUNT = int(os.environ.get("WAGGLE_GARBAGE_COUNT", 100_000))
 CONNECTIONS = max(200, COUNT // 100)

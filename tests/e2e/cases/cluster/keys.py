@@ -5,11 +5,11 @@ import shutil
 import signal
 import threading
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import http_pull
-from harness.cluster import make_key
-from harness.image import MIB, make_image
-from harness.process import wait_for
+from harness.clients.basic import http_pull
+from harness.nodes.cluster import make_key
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 KEY_DROPS = ("unknown_key", "unauthenticated")
 KEY_HANDSHAKES = ("unknown_key", "not_authentic")

@@ -7,11 +7,11 @@ import http.client
 import os
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import WrongContent, http_pull
-from harness.cluster import program
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import WrongContent, http_pull
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 EXTENT = 16 * MIB
 LAYER = 40 * MIB

@@ -7,9 +7,9 @@ import threading
 import time
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MIB
+from harness.clients.basic import HOST, http_get
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
 
 CLIENTS, SIPS, SIP = 1000, 12, 2048
 

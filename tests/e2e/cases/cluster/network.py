@@ -4,10 +4,10 @@ import concurrent.futures
 import os
 import time
 
-from harness.cases import alone, case, expect, expect_equal, long_case
-from harness.clients import http_get
-from harness.lan import MIRROR, Blobs, Dns, Lan
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.network.lan import MIRROR, Blobs, Dns, Lan
+from harness.runner.cases import alone, case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 
 def wait_members(node, names, deadline=15):

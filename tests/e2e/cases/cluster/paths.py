@@ -6,14 +6,14 @@ import os
 import signal
 import time
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal, long_case
-from harness.clients import http_get
-from harness.cluster import program
-from harness.image import MIB
-from harness.lan import GOSSIP_PORT, MIRROR, Dns, Lan
-from harness.mock_registry import MockRegistry
-from harness.outside import run
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.lan import GOSSIP_PORT, MIRROR, Dns, Lan
+from harness.network.outside import run
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal, long_case
+from harness.runner.process import wait_for
 
 BOTH = ["if:eth0:7947", "if:eth1:7947"]
 WILDCARD = ["[::]:7947"]

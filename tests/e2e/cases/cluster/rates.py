@@ -3,13 +3,13 @@
 import os
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.image import MIB
-from harness.lan import MIRROR, Lan
-from harness.mock_pulls import ask, mock_with_image
-from harness.objects import start_nodes
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_pulls import ask, mock_with_image
+from harness.network.lan import MIRROR, Lan
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import start_nodes
 
 RATE, SIZE = 6 * MIB, 12 * MIB
 CS1 = 8  # "lower effort": beside training traffic

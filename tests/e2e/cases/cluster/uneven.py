@@ -4,14 +4,14 @@ import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import Cluster, program
-from harness.image import MIB
-from harness.lan import Lan
-from harness.mock_registry import MockRegistry
-from harness.objects import idle_nodes
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.lan import Lan
+from harness.nodes.cluster import Cluster, program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import idle_nodes
 
 CAP, SIZE = MIB // 4, 16 * MIB  # alone, the capped node would need a minute
 

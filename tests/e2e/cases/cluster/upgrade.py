@@ -2,11 +2,11 @@
 
 import threading
 
-from harness.activation import Activated
-from harness.cases import case, expect, expect_equal
-from harness.clients import Containerd, http_get
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import Containerd, http_get
+from harness.nodes.activation import Activated
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 @case("with a socket of the service manager's, who connects while no waggled runs is served by the next one")

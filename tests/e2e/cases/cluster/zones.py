@@ -6,13 +6,13 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.cluster import Cluster, program
-from harness.image import MIB
-from harness.mock_registry import MockRegistry, error
-from harness.objects import BACKED, Store, create_local_bucket, idle_nodes, s3, wait_cached, wait_same_index
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_registry import MockRegistry, error
+from harness.nodes.cluster import Cluster, program
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, create_local_bucket, idle_nodes, s3, wait_cached, wait_same_index
 
 SIZE, SMALL = 16 * MIB, 20_000
 PROBE_BYTES_MAX = 3 * 256 * 1024  # three chunks of a blob of that size

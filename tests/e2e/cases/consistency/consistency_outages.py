@@ -6,14 +6,14 @@ import os
 import time
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.clients.s3_client import path_of, texts
 from harness.datasets.meter import LARGE_BYTES, SMALL_BYTES
 from harness.history.testbed import DEADLINE, Testbed, let_versions_expire
-from harness.image import MIB
-from harness.objects import BACKED
 from harness.operations.commands import run
-from harness.process import Timeout, wait_for
-from harness.s3_client import path_of, texts
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import Timeout, wait_for
+from harness.servers.objects import BACKED
 
 TREE = ("other/key", "set/a/1", "set/a/2", "set/a/deep/3", "set/ab", "set/b/1", "set/c d+e&ä", "set/top")
 QUERIES = [{**version, **query} for version in ({}, {"list-type": 2}) for query in (

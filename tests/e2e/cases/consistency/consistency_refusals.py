@@ -2,13 +2,13 @@
 
 import os
 
-from harness.cases import case, expect_equal
+from harness.clients.s3_client import S3Client
 from harness.datasets.meter import SMALL_BYTES
 from harness.history.testbed import DEADLINE, DENIED, IS_CONTROL, Testbed, let_versions_expire
-from harness.image import MIB
-from harness.objects import STORE_KEYS
-from harness.process import wait_for
-from harness.s3_client import S3Client
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import STORE_KEYS
 
 SIZES = {"secret/small": SMALL_BYTES, "secret/large": MIB}
 

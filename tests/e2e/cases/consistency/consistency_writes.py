@@ -6,16 +6,16 @@ import threading
 import time
 
 from harness.buckets.hosts import run_client
-from harness.cases import case, expect, expect_equal
-from harness.cluster import ROOT
+from harness.clients.s3_client import byte_range
 from harness.datasets.meter import LARGE_BYTES, SMALL_BYTES, Meter
 from harness.history.partition import PartitionTestbed
 from harness.history.recorder import delete_batch
 from harness.history.testbed import DEADLINE, IS_CONTROL, Testbed
-from harness.image import MIB
-from harness.objects import BACKED, tool
-from harness.process import wait_for
-from harness.s3_client import byte_range
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, tool
 
 ROUNDS = 30
 

@@ -2,8 +2,8 @@
 
 import random
 
-from harness.cases import case, expect, expect_equal
 from harness.history.checker import check
+from harness.runner.cases import case, expect, expect_equal
 
 
 def operation(op, begin, end, version=None, **fields):

@@ -3,10 +3,10 @@
 import json
 import os
 
-from harness.cases import case, expect
 from harness.history.scenario import Scenario, revalidate_of
 from harness.history.verdict import fault_report, problem_report, problems
-from harness.objects import IS_SOAK
+from harness.runner.cases import case, expect
+from harness.servers.objects import IS_SOAK
 
 SEEDS = [int(seed) for seed in os.environ.get("WAGGLE_HISTORY_SEEDS", "1-100" if IS_SOAK else "1-4").split("-")]
 

@@ -4,10 +4,10 @@ import json
 import os
 import subprocess
 
-from harness.cases import case, expect
-from harness.cluster import program
 from harness.history.checker import violations
 from harness.history.verdict import problem_report
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect
 
 SEEDS = [int(seed) for seed in os.environ.get("WAGGLE_SIMULATED_SEEDS", "1-500").split("-")]
 SEEDS_PER_CASE = 125

@@ -2,18 +2,18 @@
 
 import time
 
-from harness.cases import case, expect, expect_copies, expect_equal, long_case
-from harness.clients import http_get, http_pull
-from harness.cluster import merged
+from harness.clients.basic import http_get, http_pull
 from harness.datasets.meter import KIB, SMALL_BYTES, data_files, restart_in_order
 from harness.datasets.reader import address_of, expect_found, read_objects, read_shards
 from harness.datasets.synthetic import Dataset, SyntheticStore
-from harness.image import MIB
-from harness.mock_pulls import mock_with_image
-from harness.objects import BACKED, idle_nodes, start_nodes, wait_cached
+from harness.mocks.mock_pulls import mock_with_image
+from harness.nodes.cluster import merged
+from harness.nodes.sync_gate import SyncGate
 from harness.operations.commands import run
-from harness.process import wait_for
-from harness.sync_gate import SyncGate
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, idle_nodes, start_nodes, wait_cached
 
 MANY = Dataset(20_000, KIB)
 FEW = Dataset(400, KIB)

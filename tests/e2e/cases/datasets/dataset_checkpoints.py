@@ -3,12 +3,12 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store, s3, start_nodes
+from harness.clients.s3_client import path_of, texts
 from harness.operations.commands import run
-from harness.process import wait_for
-from harness.s3_client import path_of, texts
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes
 
 MIB = 1 << 20
 

@@ -3,11 +3,11 @@
 import os
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, path_of
 from harness.datasets.meter import SMALL_BYTES, backed_nodes, enable_versioning
-from harness.objects import BACKED, Store, s3
-from harness.process import wait_for
-from harness.s3_client import byte_range, path_of
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3
 
 
 def wait_next_second():

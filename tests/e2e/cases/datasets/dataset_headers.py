@@ -3,11 +3,11 @@
 import itertools
 import os
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, error_code, path_of
 from harness.datasets.meter import LARGE_BYTES, SMALL_BYTES
 from harness.datasets.mock_aws import OWNER, MockAws, checksum_headers
-from harness.objects import BACKED, s3
-from harness.s3_client import byte_range, error_code, path_of
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, s3
 
 METHODS = ("GET", "HEAD")
 DESCRIPTION = {

@@ -4,11 +4,11 @@ import os
 import signal
 import time
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.clients.s3_client import path_of
 from harness.datasets.meter import Meter, backed_nodes
-from harness.objects import BACKED, Store, s3
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3
 
 REVALIDATE_SECONDS = 2
 NAMES = ("plain", "a b", "a+b", "a%20b", "ä/日本", "a&b<c>'\"", "a=b?c#d")

@@ -4,13 +4,13 @@ import os
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal, long_case
 from harness.datasets.meter import LARGE_BYTES, SMALL_BYTES, Meter, backed_nodes, restart_in_order
 from harness.datasets.mock_aws import MockAws, s3_error
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes
 
 REVALIDATE_SECONDS = 0.1
 

@@ -1,12 +1,12 @@
 """Cached objects between a release and this tree: an upgrade in place, a rollback, and a mixed cluster."""
 
-from harness.cases import Skip, case, expect, expect_equal
 from harness.datasets.meter import KIB, LARGE_BYTES, SMALL_BYTES, data_files
 from harness.datasets.reader import expect_found, read_objects
 from harness.datasets.synthetic import Dataset, SyntheticStore
-from harness.objects import BACKED, idle_nodes, s3, wait_cached
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.servers.objects import BACKED, idle_nodes, s3, wait_cached
 
-from ..cluster.release_builds import builds, expect_no_blame, is_first_release, needs_release, switch
+from ..releases.release_builds import builds, expect_no_blame, is_first_release, needs_release, switch
 
 DATASETS = Dataset(60, SMALL_BYTES), Dataset(18, LARGE_BYTES)
 PACKED = Dataset(1100, 2 * KIB), Dataset(1100, 3 * KIB)  # warm packs only a prefix with so many objects

@@ -2,11 +2,11 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, error_code, path_of
 from harness.datasets.meter import KIB, LARGE_BYTES, SMALL_BYTES, Meter, backed_nodes, enable_versioning
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3
-from harness.s3_client import byte_range, error_code, path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, Store, s3
 
 METADATA = {"x-amz-meta-mtime": "1704067200.123456789", "x-amz-meta-md5chksum": "1B2M2Y8AsgTpgAmY7PhCfg==",
             "x-amz-meta-btime": "2024-01-01T00:00:00.123456789Z", "x-amz-meta-note": "n" * 1000}

@@ -3,14 +3,14 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.cluster import merged
 from harness.datasets.meter import KIB, Meter, data_files, restart_in_order
 from harness.datasets.reader import read_objects
 from harness.datasets.synthetic import Dataset, SyntheticStore
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes
+from harness.nodes.cluster import merged
 from harness.operations.commands import restart, run, run_json
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.servers.objects import BACKED, Store, s3, start_nodes
 
 SET, OTHER = Dataset(1100, 2 * KIB), Dataset(20, KIB)
 NAME = f"s3://{BACKED}/{SET.prefix}"

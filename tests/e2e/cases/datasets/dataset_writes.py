@@ -2,12 +2,12 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, path_of
 from harness.datasets.mock_aws import MockAws, s3_error
-from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
-from harness.process import wait_for
-from harness.s3_client import byte_range, path_of
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes
 
 
 def cluster_with(context, store, count, revalidate):

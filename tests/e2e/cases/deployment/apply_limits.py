@@ -4,11 +4,11 @@ import os
 import subprocess
 import unittest.mock
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.site import Site, copy, waggle_json, write
+from harness.nodes.cluster import program
 from harness.operations.doctor import doctor, expect_diagnosis
-from harness.site import Site, copy, waggle_json, write
+from harness.runner.cases import case, expect, expect_equal
 
 
 def add_address_case(generation, version, refused):

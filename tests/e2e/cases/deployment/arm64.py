@@ -3,13 +3,13 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_pull
-from harness.cluster import ROOT
-from harness.image import MIB, make_image
-from harness.mock_registry import MockRegistry
-from harness.outside import run
-from harness.process import wait_for
+from harness.clients.basic import http_pull
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.outside import run
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 TARBALL = os.environ.get("WAGGLE_ARM64_TARBALL")
 QEMU = f"{ROOT}/.deps/arm64/run"

@@ -5,11 +5,11 @@ import re
 import shutil
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.cluster import ROOT, program
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import ROOT, program
 from harness.operations.trees import write_tree
-from harness.process import clean_environment
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import clean_environment
 
 SCRIPT = "src/base/commit.sh"
 

@@ -5,11 +5,11 @@ import re
 import subprocess
 import textwrap
 
-from harness.cases import case, expect, expect_equal
-from harness.chart import BAD, CHART, GOOD, configurations, helm, install_notes, render
-from harness.cluster import ROOT, make_key, program
-from harness.objects import write_private
-from harness.process import clean_environment, wait_for
+from harness.deployment.chart import BAD, CHART, GOOD, configurations, helm, install_notes, render
+from harness.nodes.cluster import ROOT, make_key, program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
+from harness.servers.objects import write_private
 
 MODELS = {
     "huggingface": {"service": {"enabled": True, "allow": ["10.244.0.0/16"]},
@@ -235,5 +235,5 @@ def _(context):
 
 @case("the plain manifests are those of the chart as it is")
 def _(_context):
-    done = subprocess.run([os.path.join(ROOT, "dev.d", "manifests.sh"), "--check"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([os.path.join(ROOT, "dev.d/release/manifests.sh"), "--check"], capture_output=True, text=True, timeout=60)
     expect_equal(done.returncode, 0, done.stdout[-2000:] + done.stderr)

@@ -5,12 +5,12 @@ import os
 import subprocess
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull
-from harness.cluster import ROOT, make_key, merged, program, to_yaml
-from harness.mock_pulls import ask, log_lines, mock_with_image
-from harness.mock_registry import Authority, BasicAuth
-from harness.process import clean_environment, free_port
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.mocks.mock_pulls import ask, log_lines, mock_with_image
+from harness.mocks.mock_registry import Authority, BasicAuth
+from harness.nodes.cluster import ROOT, make_key, merged, program, to_yaml
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, free_port
 
 BOM = b"\xef\xbb\xbf"
 

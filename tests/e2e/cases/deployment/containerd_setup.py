@@ -4,9 +4,9 @@ import json
 import os
 import stat
 
-from harness.cases import case, expect, expect_equal
-from harness.site import Site, copy, waggle_json, write
-from harness.trees import snapshot
+from harness.deployment.trees import snapshot
+from harness.network.site import Site, copy, waggle_json, write
+from harness.runner.cases import case, expect, expect_equal
 
 IMAGES = '[plugins."io.containerd.cri.v1.images"]\n'
 

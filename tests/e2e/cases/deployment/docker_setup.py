@@ -6,13 +6,13 @@ import os
 import pathlib
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.cluster import ROOT
-from harness.mock_registry import MockRegistry, TokenAuth
+from harness.deployment.trees import snapshot
+from harness.mocks.mock_registry import MockRegistry, TokenAuth
+from harness.network.site import Site, copy, waggle_json, write
+from harness.nodes.cluster import ROOT
 from harness.operations.doctor import doctor, expect_diagnosis
-from harness.process import wait_for
-from harness.site import Site, copy, waggle_json, write
-from harness.trees import snapshot
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import wait_for
 
 DOCKERD = os.path.join(ROOT, ".deps", "dockerd", "bin", "dockerd")
 
@@ -27,7 +27,7 @@ class Docker:
 
     def __init__(self, site, settings, *flags):
         if not os.path.exists(DOCKERD):
-            raise Skip("dev.d/dockerd.sh builds a current Docker daemon")
+            raise Skip("dev.d/tools/dockerd.sh builds a current Docker daemon")
         home = site.scratch.dir("dockerd")
         self.config, self._socket = f"{site.etc}/docker/daemon.json", f"{home}/d.sock"
         write(self.config, json.dumps({

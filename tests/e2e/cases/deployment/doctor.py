@@ -6,14 +6,14 @@ import os
 import shutil
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import Containerd, http_get
-from harness.cluster import program
+from harness.clients.basic import Containerd, http_get
+from harness.mocks.store import Store
+from harness.network.namespace import enter_private_network
+from harness.nodes.cluster import program
 from harness.operations.doctor import containerd_files, doctor
-from harness.image import MIB
-from harness.namespace import enter_private_network
-from harness.process import clean_environment, wait_for
-from harness.store import Store
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
 
 
 class NoRegistry:

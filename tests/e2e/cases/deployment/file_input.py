@@ -8,14 +8,14 @@ import ssl
 import subprocess
 import tomllib
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST
-from harness.cluster import program
-from harness.image import MANIFEST_TYPE, MIB
-from harness.mock_pulls import ask, log_lines, mock_with_image, new_image, resolved
-from harness.mock_registry import Authority, BasicAuth, Response
-from harness.process import clean_environment, wait_for
-from harness.trees import snapshot
+from harness.clients.basic import HOST
+from harness.deployment.trees import snapshot
+from harness.mocks.mock_pulls import ask, log_lines, mock_with_image, new_image, resolved
+from harness.mocks.mock_registry import Authority, BasicAuth, Response
+from harness.nodes.cluster import program
+from harness.origins.image import MANIFEST_TYPE, MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
 
 BOM = b"\xef\xbb\xbf"
 MIRROR = "http://127.0.0.1:30000"

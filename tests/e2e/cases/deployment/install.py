@@ -5,16 +5,16 @@ import os
 import pathlib
 import shutil
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_pull
-from harness.cluster import ROOT, make_key, program, to_yaml
-from harness.image import MIB, make_image
-from harness.lan import MIRROR, Lan
-from harness.machine import SUITES, Machine
-from harness.mock_registry import Authority, MockRegistry
-from harness.outside import run
-from harness.packages import install, package_case, tarball
-from harness.process import wait_for
+from harness.clients.basic import http_get, http_pull
+from harness.deployment.machine import SUITES, Machine
+from harness.deployment.packages import install, package_case, tarball
+from harness.mocks.mock_registry import Authority, MockRegistry
+from harness.network.lan import MIRROR, Lan
+from harness.network.outside import run
+from harness.nodes.cluster import ROOT, make_key, program, to_yaml
+from harness.origins.image import MIB, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 OLD_GLIBC = f"{ROOT}/.deps/conda/build/x86_64-conda-linux-gnu/sysroot"
 REGISTRY = "10.77.0.9"

@@ -7,14 +7,14 @@ import re
 import subprocess
 import textwrap
 
-from harness.cases import case, expect, expect_equal
-from harness.chart import CHART, configurations, render
-from harness.cluster import program
-from harness.mock_pulls import new_image
-from harness.mock_registry import BasicAuth, MockRegistry
+from harness.deployment.chart import CHART, configurations, render
+from harness.mocks.mock_pulls import new_image
+from harness.mocks.mock_registry import BasicAuth, MockRegistry
+from harness.network.site import write
+from harness.nodes.cluster import program
 from harness.operations.commands import run
-from harness.process import clean_environment, wait_for
-from harness.site import write
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
 
 CRI = 'plugins."io.containerd.grpc.v1.cri"'
 

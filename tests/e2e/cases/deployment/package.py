@@ -12,15 +12,15 @@ import subprocess
 import threading
 import time
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import ROOT, program
-from harness.lan import MIRROR, Lan
-from harness.machine import Machine
-from harness.outside import run
-from harness.packages import PACKAGE, install, register_rhel_8_packages, rpm, tarball
-from harness.packages import package_case as slow
-from harness.process import clean_environment, wait_for
+from harness.clients.basic import http_get
+from harness.deployment.machine import Machine
+from harness.deployment.packages import PACKAGE, install, register_rhel_8_packages, rpm, tarball
+from harness.deployment.packages import package_case as slow
+from harness.network.lan import MIRROR, Lan
+from harness.network.outside import run
+from harness.nodes.cluster import ROOT, program
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
 
 
 def made(context, script, *arguments, name):

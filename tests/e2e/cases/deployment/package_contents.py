@@ -4,10 +4,10 @@ import json
 import pathlib
 import tarfile
 
-from harness.cases import expect, expect_equal
-from harness.cluster import ROOT
-from harness.outside import run
-from harness.packages import PACKAGE, beside_package, package_case, rpm, tarball
+from harness.deployment.packages import PACKAGE, beside_package, package_case, rpm, tarball
+from harness.network.outside import run
+from harness.nodes.cluster import ROOT
+from harness.runner.cases import expect, expect_equal
 
 LICENCES = "usr/share/doc/waggle/THIRD-PARTY-LICENSES"
 # For each bundled library and each that is compiled in, words of its own licence.

@@ -5,13 +5,13 @@ import json
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.lan import MIRROR, Lan
-from harness.machine import SUITES, Machine
-from harness.mock_hub import MockHub
-from harness.packages import PACKAGE, install
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.deployment.machine import SUITES, Machine
+from harness.deployment.packages import PACKAGE, install
+from harness.mocks.mock_hub import MockHub
+from harness.network.lan import MIRROR, Lan
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 CONTAINERD = "/var/lib/containerd"
 STORE = "io.containerd.content.v1.content"

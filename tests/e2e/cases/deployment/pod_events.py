@@ -6,11 +6,11 @@ import os
 import shutil
 import threading
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.cluster import program
-from harness.lan import Dns, Lan
-from harness.mock_registry import Authority, MockRegistry, Response
-from harness.process import wait_for
+from harness.mocks.mock_registry import Authority, MockRegistry, Response
+from harness.network.lan import Dns, Lan
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 ACCOUNT_DIR = "/run/secrets/kubernetes.io/serviceaccount"
 # `ip netns exec` gives the command a mount namespace of its own.

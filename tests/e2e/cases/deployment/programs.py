@@ -3,10 +3,10 @@
 import os
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import make_key, program
-from harness.process import clean_environment, wait_for
+from harness.clients.basic import http_get
+from harness.nodes.cluster import make_key, program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, wait_for
 
 
 def check_config(context, text, env=None):

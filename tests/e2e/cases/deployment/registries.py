@@ -4,11 +4,11 @@ import json
 import os
 import shutil
 
-from harness.cases import case, expect, expect_equal
-from harness.image import sha256_file
-from harness.mock_registry import TokenAuth
-from harness.site import Site, waggle_json, write
-from harness.trees import snapshot
+from harness.deployment.trees import snapshot
+from harness.mocks.mock_registry import TokenAuth
+from harness.network.site import Site, waggle_json, write
+from harness.origins.image import sha256_file
+from harness.runner.cases import case, expect, expect_equal
 
 
 class Host:

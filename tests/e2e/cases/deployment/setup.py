@@ -4,12 +4,12 @@ import json
 import os
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, Containerd
-from harness.cluster import program
-from harness.image import MIB
-from harness.process import clean_environment, free_port, wait_for
-from harness.trees import snapshot
+from harness.clients.basic import HOST, Containerd
+from harness.deployment.trees import snapshot
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment, free_port, wait_for
 
 
 def waggle(*words, status=0):

@@ -4,11 +4,11 @@ import json
 import pathlib
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import program
 from harness.operations.doctor import doctor, expect_diagnosis
-from harness.process import clean_environment
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import clean_environment
 
 CERTIFICATE = {"certConfig": {"certFile": "client.pem", "keyFile": "client.key"}}
 

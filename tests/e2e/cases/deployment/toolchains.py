@@ -1,12 +1,12 @@
-"""What dev.d/setup.sh installs on other systems, whose package clients are stand-ins here, and what Meson says there."""
+"""What dev.d/build/setup.sh installs on other systems, whose package clients are stand-ins here, and what Meson says there."""
 
 import os
 import pathlib
 import shutil
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import ROOT
+from harness.nodes.cluster import ROOT
+from harness.runner.cases import case, expect, expect_equal
 
 TOOLS = "awk bash cat chmod dirname env grep head mkdir rm sed tail tee uname".split()
 BOOST = {
@@ -20,7 +20,7 @@ def set_up(context, distribution, user_id, *programs):
     """Returns the finished script, and the words that apt-get and micromamba got."""
     home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)}".replace(" ", "-")))
     shutil.copytree(f"{ROOT}/dev.d", home / "dev.d")
-    script = home / "dev.d/setup.sh"
+    script = home / "dev.d/build/setup.sh"
     script.write_text(script.read_text().replace("/usr/sbin/policy-rc.d", "policy-rc.d"))
     for name in ("bin", ".deps/aegis", ".deps/msgpack/usr/include/msgpack.hpp"):
         (home / name).mkdir(parents=True)

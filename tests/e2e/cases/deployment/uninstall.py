@@ -11,11 +11,11 @@ import shutil
 import subprocess
 import textwrap
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.chart import render
-from harness.cluster import ROOT
-from harness.needs import needs_mounts
-from harness.packages import package_case
+from harness.deployment.chart import render
+from harness.deployment.packages import package_case
+from harness.nodes.cluster import ROOT
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.needs import needs_mounts
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
 DATA, KEY, ELSEWHERE = "/var/lib/waggle", "/etc/waggle/cluster.key", "/mnt/nvme/waggle"

@@ -7,12 +7,12 @@ import pathlib
 import subprocess
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.hub_clients import VERSIONS, HubClient, hashes_in, hashes_of, model_files, snapshot_call
-from harness.image import MIB
-from harness.mock_hub import Lfs, MockHub, Request, Response
-from harness.process import file_sizes, wait_for
+from harness.clients.hub_clients import VERSIONS, HubClient, hashes_in, hashes_of, model_files, snapshot_call
+from harness.mocks.mock_hub import Lfs, MockHub, Request, Response
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import file_sizes, wait_for
 
 FICLONE = 0x40049409
 

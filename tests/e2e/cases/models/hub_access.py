@@ -4,15 +4,15 @@ import contextlib
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_request
-from harness.cluster import Cluster
-from harness.hub_clients import bearer, expect_snapshot, file_url, model_files, wait_until_served
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.namespace import enter_private_network
-from harness.needs import IS_SANITIZED
-from harness.process import wait_for
+from harness.clients.basic import http_get, http_request
+from harness.clients.hub_clients import bearer, expect_snapshot, file_url, model_files, wait_until_served
+from harness.mocks.mock_hub import MockHub
+from harness.network.namespace import enter_private_network
+from harness.nodes.cluster import Cluster
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import IS_SANITIZED
+from harness.runner.process import wait_for
 
 
 def new_token():

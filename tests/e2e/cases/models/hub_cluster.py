@@ -8,24 +8,16 @@ import shutil
 import signal
 import time
 
-from harness.cases import ExcessTraffic, Skip, alone, case, expect, expect_copies, expect_equal, long_case
-from harness.clients import http_get, http_request
-from harness.hub_clients import (
-    IS_SOAK,
-    HubClient,
-    download_hash,
-    expect_snapshot,
-    file_url,
-    in_background,
-    model_files,
-    wait_until_served,
-)
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.needs import IS_SANITIZED
+from harness.clients.basic import http_get, http_request
+from harness.clients.hub_clients import (IS_SOAK, HubClient, download_hash, expect_snapshot, file_url, in_background, model_files,
+                                         wait_until_served)
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
 from harness.operations.commands import run
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import ExcessTraffic, Skip, alone, case, expect, expect_copies, expect_equal, long_case
+from harness.runner.needs import IS_SANITIZED
+from harness.runner.process import wait_for
 
 EXTENT = 16 * MIB
 

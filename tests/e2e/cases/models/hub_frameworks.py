@@ -1,15 +1,15 @@
-"""Frameworks load pinned content while the Hub is down. dev.d/hub_clients.sh installs them, for ./dev soak volumes."""
+"""Frameworks load pinned content while the Hub is down. dev.d/tools/hub_clients.sh installs them, for ./dev soak volumes."""
 
 import json
 import os
 import pathlib
 import time
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.hub_clients import ENVIRONMENTS, IS_SOAK, HubClient
-from harness.hub_content import Lfs
+from harness.clients.hub_clients import ENVIRONMENTS, IS_SOAK, HubClient
+from harness.mocks.hub_content import Lfs
 from harness.operations.commands import restart, run, start_nodes
-from harness.process import wait_for
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from .hub_offline import silence, status_of
 from .hub_real_model import EMBED, NAME, hub_with_model

@@ -5,14 +5,14 @@ import os
 import socket
 import urllib.request
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_request
-from harness.cluster import HUGGINGFACE_PORT
-from harness.hub_clients import bearer, expect_snapshot, file_url, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub, Response
-from harness.process import wait_for
+from harness.clients.basic import http_get, http_request
+from harness.clients.hub_clients import bearer, expect_snapshot, file_url, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub, Response
+from harness.nodes.cluster import HUGGINGFACE_PORT
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 def start(context):

@@ -4,22 +4,13 @@ import json
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import (
-    ALL_VERSIONS,
-    VERSIONS,
-    HubClient,
-    hashes_in,
-    hashes_of,
-    in_background,
-    model_files,
-    snapshot_call,
-    wait_until_served,
-)
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.process import wait_for
+from harness.clients.hub_clients import (ALL_VERSIONS, VERSIONS, HubClient, hashes_in, hashes_of, in_background, model_files,
+                                         snapshot_call, wait_until_served)
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 def for_versions(versions, name):

@@ -3,13 +3,13 @@
 import hashlib
 import os
 
-from harness.cases import case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.hub_clients import (IS_SOAK, VERSIONS, HubClient, download_hash, expect_snapshot, file_url, hashes_in,
-                                 hashes_of, model_files, wait_until_served)
-from harness.image import MIB
-from harness.mock_hub import MockHub, Response
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import (IS_SOAK, VERSIONS, HubClient, download_hash, expect_snapshot, file_url, hashes_in,
+                                         hashes_of, model_files, wait_until_served)
+from harness.mocks.mock_hub import MockHub, Response
 from harness.operations.commands import run, start_nodes
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
 
 MODEL = "hf:org/model"
 LARGE = 33 * MIB  # above what a node verifies in memory

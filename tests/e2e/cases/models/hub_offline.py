@@ -7,13 +7,13 @@ import os
 import threading
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import http_get, http_request
-from harness.hub_clients import HubClient, bearer, expect_snapshot, file_url, model_files, wait_until_served
-from harness.hub_content import Lfs
-from harness.mock_hub import MockHub
+from harness.clients.basic import http_get, http_request
+from harness.clients.hub_clients import HubClient, bearer, expect_snapshot, file_url, model_files, wait_until_served
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
 from harness.operations.commands import restart, run, run_json, start_nodes
-from harness.process import wait_for
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 MODEL = "hf:org/model"
 CALLS = (

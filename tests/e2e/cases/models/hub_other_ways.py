@@ -5,11 +5,11 @@ import pathlib
 import shutil
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.clients import http_get
-from harness.hub_clients import expect_snapshot, file_url, hashes_in, model_files
-from harness.hub_content import Lfs
-from harness.mock_hub import MockHub
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import expect_snapshot, file_url, hashes_in, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.runner.cases import Skip, case, expect, expect_equal
 
 
 def git(home, *words):

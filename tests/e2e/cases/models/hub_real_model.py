@@ -1,20 +1,14 @@
-"""A real model, which dev.d/hub_clients.sh downloads with the standard client, through the mirror."""
+"""A real model, which dev.d/tools/hub_clients.sh downloads with the standard client, through the mirror."""
 
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal, on_host_network
-from harness.hub_clients import (
-    ENVIRONMENTS,
-    IS_SOAK,
-    HubClient,
-    hashes_in,
-    in_background,
-)
-from harness.hub_content import Lfs
-from harness.mock_hub import MockHub
-from harness.needs import IS_SANITIZED
+from harness.clients.hub_clients import ENVIRONMENTS, IS_SOAK, HubClient, hashes_in, in_background
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
 from harness.operations.commands import run
+from harness.runner.cases import Skip, case, expect, expect_equal, on_host_network
+from harness.runner.needs import IS_SANITIZED
 
 NAME = "sentence-transformers/all-MiniLM-L6-v2"
 MODEL = pathlib.Path(ENVIRONMENTS, "model")
@@ -34,7 +28,7 @@ print(len(embedding), embedding[:4].tolist())
 
 def model_hashes():
     if not os.path.exists(os.path.join(ENVIRONMENTS, "model.ready")):
-        raise Skip("run dev.d/hub_clients.sh")
+        raise Skip("run dev.d/tools/hub_clients.sh")
     return hashes_in(MODEL)
 
 

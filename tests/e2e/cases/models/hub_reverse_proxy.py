@@ -4,11 +4,11 @@ import json
 import ssl
 import urllib.request
 
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import VERSIONS, HubClient, model_files
-from harness.mock_hub import MockHub, Response
-from harness.nginx import start_nginx
-from harness.objects import tls_config
+from harness.clients.hub_clients import VERSIONS, HubClient, model_files
+from harness.mocks.mock_hub import MockHub, Response
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.nginx import start_nginx
+from harness.servers.objects import tls_config
 
 # (path prefix, the headers that nginx sets)
 TELLING = [

@@ -5,13 +5,13 @@ import os
 import re
 import time
 
-from harness.cases import case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.hub_clients import HubClient, expect_snapshot, hashes_in, hashes_of, model_files, wait_until_served
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub, Response
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import HubClient, expect_snapshot, hashes_in, hashes_of, model_files, wait_until_served
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub, Response
 from harness.operations.commands import cached, run, start_nodes
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
 
 MODEL = "hf:org/model"
 BUCKET_FILES = [{"type": "file", "path": name, "size": 5, "xetHash": name[0] * 64} for name in ("a.bin", "b.bin")]

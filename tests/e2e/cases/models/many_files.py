@@ -8,10 +8,10 @@ import signal
 import subprocess
 import time
 
-from harness.cases import Skip, case, expect, expect_equal, long_case
-from harness.mock_hub import MockHub
+from harness.mocks.mock_hub import MockHub
 from harness.operations.commands import run, start_nodes
-from harness.process import wait_for
+from harness.runner.cases import Skip, case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 MODEL, FILE_COUNT = "hf:org/model", 1000
 
@@ -20,7 +20,7 @@ MODEL, FILE_COUNT = "hf:org/model", 1000
 def _(context):
     """Five syncs for each made the commits the bottleneck, and every waiting commit slowed the core thread."""
     if not shutil.which("strace"):
-        raise Skip("needs strace: dev.d/setup.sh trace")
+        raise Skip("needs strace: dev.d/build/setup.sh trace")
     hub = MockHub(context.scratch)
     files = {f"part-{number % 10}/{number}.json": os.urandom(2000) for number in range(FILE_COUNT)}
     hub.add(MODEL.removeprefix("hf:"), files)

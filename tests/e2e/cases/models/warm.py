@@ -5,16 +5,16 @@ import os
 import pathlib
 import re
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal
-from harness.clients import HOST, http_get, http_request
-from harness.cluster import merged, program
-from harness.hub_clients import in_background
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry
+from harness.clients.basic import HOST, http_get, http_request
+from harness.clients.hub_clients import in_background
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import merged, program
 from harness.operations.commands import cached, hashes, restart, run, start_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
 
 MODEL = "hf:org/model"
 

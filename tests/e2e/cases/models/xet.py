@@ -2,18 +2,18 @@
 
 import os
 
-from harness.cases import case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.cluster import program
-from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.nginx import start_nginx
-from harness.objects import tls_config
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import HubClient, hashes_in, hashes_of, in_background, model_files
+from harness.clients.xet_client import XetSession, json_of, terms_of, token_url
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import program
 from harness.operations.commands import restart, run, start_nodes
-from harness.process import wait_for
-from harness.xet_client import XetSession, json_of, terms_of, token_url
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.nginx import start_nginx
+from harness.servers.objects import tls_config
 
 WEIGHTS = "model.safetensors"
 

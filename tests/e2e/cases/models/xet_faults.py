@@ -3,13 +3,13 @@
 import pathlib
 import shutil
 
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background, snapshot_call
-from harness.image import MIB
-from harness.mock_hub import Response
+from harness.clients.hub_clients import HubClient, hashes_in, hashes_of, in_background, snapshot_call
+from harness.clients.xet_client import XetSession
+from harness.mocks.mock_hub import Response
 from harness.operations.commands import restart, run
-from harness.process import wait_for
-from harness.xet_client import XetSession
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from .xet import WEIGHTS, expect_by_xet, start
 

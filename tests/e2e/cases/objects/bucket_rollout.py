@@ -7,12 +7,12 @@ import pathlib
 import signal
 
 from harness.access.grants import rclone_words, run_client
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.objects import BACKED, Store, create_local_bucket, idle_nodes, s3, start_nodes, wait_same_index
+from harness.clients.s3_client import error_code, path_of
 from harness.operations.commands import run, run_json
-from harness.process import wait_for
-from harness.s3_client import error_code, path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, create_local_bucket, idle_nodes, s3, start_nodes, wait_same_index
 
 
 def set_buckets(node, buckets):

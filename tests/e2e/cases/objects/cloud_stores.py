@@ -14,13 +14,13 @@ import sys
 import time
 import urllib.parse
 
-from harness.cases import case, expect, expect_copies, expect_equal
+from harness.clients.s3_client import error_code, path_of, texts
 from harness.datasets.cloud_stores import SECRET, Azurite, MockGcs
-from harness.image import MIB
-from harness.mock_registry import Response
-from harness.objects import BACKED, Store, idle_nodes, s3, tool, wait_cached, write_private
+from harness.mocks.mock_registry import Response
 from harness.operations.commands import run
-from harness.s3_client import error_code, path_of, texts
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
+from harness.servers.objects import BACKED, Store, idle_nodes, s3, tool, wait_cached, write_private
 
 ODD_NAMES = ["a b+c", "100%25", "ü/日本", "q?x=1&y#z", "<tag>'\"", "semi;colon=@,", "007"]
 

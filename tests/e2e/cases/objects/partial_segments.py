@@ -5,13 +5,13 @@ import pathlib
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import path_of
 from harness.datasets.mock_aws import MockAws
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
 from harness.operations.commands import run
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
 
 SEGMENT = 8 * MIB
 

@@ -20,9 +20,9 @@ from harness.buckets.replicas import (
     wait_members,
     wait_replicated,
 )
-from harness.cases import case, expect_equal, long_case
-from harness.objects import idle_nodes
-from harness.process import wait_for
+from harness.runner.cases import case, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import idle_nodes
 
 ABSENCE = 31 * DAY  # longer than tombstones are kept
 

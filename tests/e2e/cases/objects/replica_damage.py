@@ -31,10 +31,10 @@ from harness.buckets.replicas import (
     wait_members,
     wait_replicated,
 )
-from harness.cases import case, expect, expect_equal, long_case
-from harness.image import MIB
-from harness.objects import LOCAL, idle_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL, idle_nodes
 
 
 def try_reading(node, key, content):

@@ -3,7 +3,6 @@
 import concurrent.futures
 import os
 
-from harness.needs import needs_preload
 from harness.buckets.replicas import (
     ONE_REPLICA,
     TIMEOUT,
@@ -25,11 +24,12 @@ from harness.buckets.replicas import (
     wait_members,
     wait_replicated,
 )
-from harness.cases import case, expect, expect_equal, long_case
-from harness.cluster import program
-from harness.image import MIB
-from harness.objects import idle_nodes
-from harness.process import wait_for
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.needs import needs_preload
+from harness.runner.process import wait_for
+from harness.servers.objects import idle_nodes
 
 
 def is_marked_drained(node):

@@ -15,9 +15,9 @@ from harness.buckets.replicas import (
     start_bucket,
     wait_members,
 )
-from harness.cases import case
-from harness.objects import LOCAL
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.runner.cases import case
+from harness.servers.objects import LOCAL
 
 
 def journal_of(node):

@@ -24,10 +24,10 @@ from harness.buckets.replicas import (
     wait_replicated,
     with_good_copy,
 )
-from harness.cases import case, expect, expect_equal, long_case
-from harness.image import MIB
-from harness.objects import idle_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import idle_nodes
 
 
 def wait_placed(nodes, contents, replicas):

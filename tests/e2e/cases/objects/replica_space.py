@@ -23,11 +23,11 @@ from harness.buckets.replicas import (
     start_bucket,
     wait_replicated,
 )
-from harness.cases import case, expect, expect_equal, long_case
-from harness.image import MIB
-from harness.objects import LOCAL, idle_nodes
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL, idle_nodes
 
 QUOTA = MIB
 JOURNAL_BYTES_MAX = 3 * MIB  # its reserve, its slack and its entries, all outside the quota

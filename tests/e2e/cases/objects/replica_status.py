@@ -20,11 +20,11 @@ from harness.buckets.replicas import (
     wait_replicated,
     with_good_copy,
 )
-from harness.cases import case, expect, expect_equal, long_case
-from harness.image import MIB
-from harness.objects import LOCAL
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL
 
 
 @case("a node that returns without its blobs on a slow link counts for nothing, and lost objects are named")

@@ -31,10 +31,10 @@ from harness.buckets.replicas import (
     wait_members,
     with_good_copy,
 )
-from harness.cases import Skip, case, expect, expect_equal
-from harness.image import MIB
-from harness.objects import IS_SOAK, idle_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import IS_SOAK, idle_nodes
 
 ZONES = ("east", "west")
 NODES_MIN, NODES_MAX = 4, 6  # enough for three replicas without one node; no more than a large object has chunks

@@ -6,11 +6,12 @@ import re
 import threading
 import urllib.parse
 
-from harness import process
 from harness.buckets.hosts import hosted, run_client, use_hosts
-from harness.cases import case, expect, expect_equal
-from harness.objects import BACKED, LOCAL, OBJECTS_PORT, STORE_KEYS, Store, create_local_bucket, idle_nodes, s3, start_nodes, tool
-from harness.s3_client import S3Client, error_code, path_of, texts
+from harness.clients.s3_client import S3Client, error_code, path_of, texts
+from harness.runner import process
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import (BACKED, LOCAL, OBJECTS_PORT, STORE_KEYS, Store, create_local_bucket, idle_nodes, s3,
+                                     start_nodes, tool)
 
 BROWSER = {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"}
 

@@ -7,24 +7,14 @@ import urllib.parse
 import zlib
 from xml.sax.saxutils import escape
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.image import MIB
-from harness.lan import inside_namespace
-from harness.objects import (
-    BACKED,
-    LOCAL,
-    NODE_KEYS,
-    OBJECTS_PORT,
-    Store,
-    create_local_bucket,
-    idle_nodes,
-    s3,
-    start_nodes,
-    tls_config,
-)
-from harness.outside import Outside
-from harness.s3_client import Keys, S3Client, error_code, path_of, quote, texts
+from harness.clients.basic import http_get
+from harness.clients.s3_client import Keys, S3Client, error_code, path_of, quote, texts
+from harness.network.lan import inside_namespace
+from harness.network.outside import Outside
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import (BACKED, LOCAL, NODE_KEYS, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3,
+                                     start_nodes, tls_config)
 
 CONTENT = os.urandom(5 * MIB + 17)
 SMALL = CONTENT[:1000]

@@ -8,12 +8,12 @@ import signal
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, error_code, path_of, texts
 from harness.datasets.meter import enable_versioning
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index, write_private
-from harness.process import wait_for
-from harness.s3_client import byte_range, error_code, path_of, texts
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index, write_private
 
 NEVER = {"objects": {"buckets": {BACKED: {"revalidate": "never"}}}}
 

@@ -8,11 +8,11 @@ import os
 import pathlib
 
 from harness.buckets.hosts import run_client, use_hosts
-from harness.cases import Skip, case, expect, expect_equal
-from harness.cluster import ROOT
-from harness.image import MIB
-from harness.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
-from harness.s3_client import path_of, texts
+from harness.clients.s3_client import path_of, texts
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.servers.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
 
 CLIENTS = os.path.join(ROOT, ".deps", "conda", "s3-clients")
 BUCKETS = (BACKED, LOCAL)
@@ -24,7 +24,7 @@ class Site:
 
     def __init__(self, context, domain=None):
         if not os.path.exists(os.path.join(CLIENTS, "ready")):
-            raise Skip("run dev.d/s3_tools.sh clients")
+            raise Skip("run dev.d/tools/s3_tools.sh clients")
         self.scratch, self.store = context.scratch, Store(context.scratch)
         settings = {"replicas": 1, "access": "challenge", **({"domains": [domain]} if domain else {})}
         node = start_nodes(context, 1, self.store, {"objects": settings}).nodes[0]
@@ -149,7 +149,7 @@ for version in range(1, 7):
 @soak_case("s3fs lists and reads through one node what was overwritten through another")
 def _(context):
     if not os.path.exists(os.path.join(CLIENTS, "ready")):
-        raise Skip("run dev.d/s3_tools.sh clients")
+        raise Skip("run dev.d/tools/s3_tools.sh clients")
     nodes = start_nodes(context, 2, Store(context.scratch), {"objects": {"buckets": {BACKED: {"revalidate": "5m"}}}}).nodes
     run_client(context.scratch, os.path.join(CLIENTS, "bin", "python"), "-c", S3FS_TWO_NODES, BACKED,
                *(f"http://{node.address}:{OBJECTS_PORT}" for node in nodes))

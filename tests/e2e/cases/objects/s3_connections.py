@@ -5,13 +5,13 @@ import itertools
 import os
 import signal
 
-from harness.cases import Skip, alone, case, expect, expect_equal
-from harness.clients import Skopeo, http_get
-from harness.connections import Crowd, Read, limit_descriptors, need_descriptors
-from harness.image import MIB
-from harness.needs import IS_SANITIZED
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, idle_nodes, peak_memory_bytes, s3, start_nodes
-from harness.process import wait_for
+from harness.clients.basic import Skopeo, http_get
+from harness.clients.connections import Crowd, Read, limit_descriptors, need_descriptors
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, alone, case, expect, expect_equal
+from harness.runner.needs import IS_SANITIZED
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, idle_nodes, peak_memory_bytes, s3, start_nodes
 
 SEGMENT_BYTES = 8 * MIB
 

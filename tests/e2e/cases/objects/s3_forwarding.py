@@ -4,11 +4,11 @@ import http.server
 import os
 import threading
 
-from harness import process
 from harness.buckets.hosts import run_client
-from harness.cases import case, expect, expect_equal
-from harness.objects import BACKED, Store, s3, start_nodes, tool
-from harness.s3_client import error_code, path_of, texts
+from harness.clients.s3_client import error_code, path_of, texts
+from harness.runner import process
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, Store, s3, start_nodes, tool
 
 TAGS = b"<Tagging><TagSet><Tag><Key>split</Key><Value>train</Value></Tag></TagSet></Tagging>"
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"

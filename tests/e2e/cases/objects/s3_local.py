@@ -3,12 +3,12 @@
 import hashlib
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.lan import Lan
-from harness.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
-from harness.process import wait_for
-from harness.s3_client import S3Client, byte_range, error_code, path_of, texts
+from harness.clients.s3_client import S3Client, byte_range, error_code, path_of, texts
+from harness.network.lan import Lan
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
 
 
 def fill(nodes, sizes):

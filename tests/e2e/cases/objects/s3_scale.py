@@ -9,11 +9,11 @@ import random
 import threading
 import time
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal
-from harness.image import MIB
-from harness.objects import BACKED, IS_SOAK, LOCAL, Store, create_local_bucket, peak_memory_bytes, s3, start_nodes
-from harness.process import wait_for
-from harness.s3_client import byte_range, path_of
+from harness.clients.s3_client import byte_range, path_of
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, IS_SOAK, LOCAL, Store, create_local_bucket, peak_memory_bytes, s3, start_nodes
 
 OBJECT_BYTES = (1024 if IS_SOAK else 128) * MIB
 RANGE_BYTES = 8 * MIB

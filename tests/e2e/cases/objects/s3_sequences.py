@@ -9,9 +9,9 @@ import random
 
 from harness.buckets.calls import Script, Side
 from harness.buckets.hosts import hosted
-from harness.cases import case, expect
-from harness.objects import IS_SOAK, Store, s3, start_nodes
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.runner.cases import case, expect
+from harness.servers.objects import IS_SOAK, Store, s3, start_nodes
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("WAGGLE_S3_SEEDS", "1-100" if IS_SOAK else "1-2").split("-"))
 SEEDS_PER_CASE, STEPS = 10, 100

@@ -8,10 +8,10 @@ import pathlib
 import subprocess
 import tarfile
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import ROOT
-from harness.image import MIB
-from harness.objects import BACKED, LOCAL, NODE_KEYS, Store, create_local_bucket, idle_nodes, s3, tool
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, LOCAL, NODE_KEYS, Store, create_local_bucket, idle_nodes, s3, tool
 
 BUCKETS = (BACKED, LOCAL)
 
@@ -57,7 +57,7 @@ def expect_tree(directory, files):
 def _(context):
     site = Site(context)
     targets = [word for client in (site.strict, site.secure) for bucket in BUCKETS for word in (client.endpoint, bucket)]
-    site.run(tool("python"), os.path.join(ROOT, "tests", "e2e", "harness", "boto3_tour.py"), *targets,
+    site.run(tool("python"), os.path.join(ROOT, "tests", "e2e", "harness", "clients", "boto3_tour.py"), *targets,
              env={"AWS_CA_BUNDLE": site.secure.certificate})
 
 

@@ -2,12 +2,12 @@
 
 import os
 
-from harness import store as plain
-from harness.cases import case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.image import MIB
-from harness.objects import Store, start_nodes, wait_cached
-from harness.s3_client import byte_range
+from harness.clients.basic import http_get
+from harness.clients.s3_client import byte_range
+from harness.mocks import store as plain
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
+from harness.servers.objects import Store, start_nodes, wait_cached
 
 
 def through(node, url, headers=None):

@@ -2,12 +2,12 @@
 
 import contextlib
 
-from harness.cases import ExcessTraffic, case, expect, expect_copies, expect_equal
+from harness.clients.s3_client import path_of
 from harness.datasets.synthetic import Dataset, SyntheticStore
-from harness.image import MIB
-from harness.objects import BACKED, idle_nodes, s3, wait_cached, wait_same_index
-from harness.s3_client import path_of
-from harness.sync_gate import SyncGate
+from harness.nodes.sync_gate import SyncGate
+from harness.origins.image import MIB
+from harness.runner.cases import ExcessTraffic, case, expect, expect_copies, expect_equal
+from harness.servers.objects import BACKED, idle_nodes, s3, wait_cached, wait_same_index
 
 SEGMENT = 8 * MIB
 

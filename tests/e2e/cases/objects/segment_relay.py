@@ -5,11 +5,11 @@ import hashlib
 import http.client
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
 
 SEGMENT, EARLY = 8 * MIB, 4 * MIB
 

@@ -3,15 +3,15 @@
 import concurrent.futures
 import os
 
-from harness.cases import ExcessTraffic, case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.hub_clients import file_url, in_background
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.objects import BACKED, OBJECTS_PORT, Store, start_nodes, wait_cached, wait_same_index
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import file_url, in_background
+from harness.clients.s3_client import path_of
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.origins.image import MIB
+from harness.runner.cases import ExcessTraffic, case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, OBJECTS_PORT, Store, start_nodes, wait_cached, wait_same_index
 
 SEGMENT = 8 * MIB
 

@@ -14,11 +14,11 @@ import threading
 import time
 import urllib.parse
 
-from harness import process
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.objects import BACKED, STORE_KEYS, Store, idle_nodes, s3, tool, write_private
-from harness.s3_client import error_code, path_of
+from harness.clients.basic import http_get
+from harness.clients.s3_client import error_code, path_of
+from harness.runner import process
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, STORE_KEYS, Store, idle_nodes, s3, tool, write_private
 
 ROLES = "/latest/meta-data/iam/security-credentials/"
 

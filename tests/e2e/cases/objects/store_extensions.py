@@ -4,12 +4,12 @@ import gzip
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
+from harness.clients.s3_client import byte_range, path_of
 from harness.datasets.mock_stores import MockGoogle, MockWritable, run_client
-from harness.needs import needs_mounts
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes
 from harness.operations.commands import run
-from harness.s3_client import byte_range, path_of
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes
 
 GZIP = {"Accept-Encoding": "gzip"}
 

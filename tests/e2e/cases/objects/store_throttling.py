@@ -2,14 +2,14 @@
 
 import os
 
-from harness.cases import case, expect_equal
+from harness.clients.s3_client import path_of
 from harness.datasets.mock_aws import s3_error
 from harness.datasets.mock_stores import MockWritable
-from harness.mock_registry import Authority, MockRegistry, Response
-from harness.objects import BACKED, idle_nodes, s3, write_private
+from harness.mocks.mock_registry import Authority, MockRegistry, Response
 from harness.operations.commands import run
-from harness.process import wait_for
-from harness.s3_client import path_of
+from harness.runner.cases import case, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, idle_nodes, s3, write_private
 
 
 def sts_error(status, code):

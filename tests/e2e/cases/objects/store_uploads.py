@@ -7,11 +7,11 @@ import socket
 import ssl
 import zlib
 
-from harness import process
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.objects import BACKED, OBJECTS_PORT, Store, s3, start_nodes, tls_config, write_private
-from harness.s3_client import error_code, path_of, texts
+from harness.clients.s3_client import error_code, path_of, texts
+from harness.origins.image import MIB
+from harness.runner import process
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import BACKED, OBJECTS_PORT, Store, s3, start_nodes, tls_config, write_private
 
 BODY = os.urandom(MIB + 5)
 TWO_PARTS = BODY * 9

@@ -3,13 +3,13 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_copies, expect_equal
-from harness.clients import http_get
-from harness.image import MIB
-from harness.nginx import start_nginx
-from harness.objects import Relay, start_nodes, wait_cached, wait_same_index
+from harness.clients.basic import http_get
+from harness.mocks.store import blobs_url
 from harness.operations.commands import run, run_json
-from harness.store import blobs_url
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_copies, expect_equal
+from harness.servers.nginx import start_nginx
+from harness.servers.objects import Relay, start_nodes, wait_cached, wait_same_index
 
 
 def start(context, count, config=None):

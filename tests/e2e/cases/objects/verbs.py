@@ -6,12 +6,12 @@ import os
 import pathlib
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.image import MIB
-from harness.objects import BACKED, LOCAL, STORE_KEYS, Store, create_local_bucket, idle_nodes, s3, start_nodes
-from harness.process import file_sizes, wait_for
-from harness.s3_client import path_of
+from harness.clients.s3_client import path_of
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import file_sizes, wait_for
+from harness.servers.objects import BACKED, LOCAL, STORE_KEYS, Store, create_local_bucket, idle_nodes, s3, start_nodes
 
 SIGNED_FOR_STORE = {"AWS_ACCESS_KEY_ID": STORE_KEYS.access, "AWS_SECRET_ACCESS_KEY": STORE_KEYS.secret}
 

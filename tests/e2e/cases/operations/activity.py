@@ -6,16 +6,16 @@ import json
 import os
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull, http_request
-from harness.cluster import merged
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry, error
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_cached, wait_same_index
-from harness.process import wait_for
-from harness.s3_client import byte_range
+from harness.clients.basic import HOST, http_get, http_pull, http_request
+from harness.clients.s3_client import byte_range
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry, error
+from harness.nodes.cluster import merged
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_cached, wait_same_index
 
 STREAMS_MAX = 32
 

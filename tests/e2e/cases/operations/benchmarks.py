@@ -5,8 +5,8 @@ import pathlib
 import subprocess
 import sys
 
-from harness.cases import case, expect
-from harness.cluster import ROOT
+from harness.nodes.cluster import ROOT
+from harness.runner.cases import case, expect
 
 
 @case("every benchmark script finds its modules")

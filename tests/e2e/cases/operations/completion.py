@@ -6,9 +6,9 @@ import re
 import shutil
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.cluster import program
+from harness.nodes.cluster import program
 from harness.operations.terminal import Terminal
+from harness.runner.cases import Skip, case, expect, expect_equal
 
 # What is typed before Tab, and the line after it.
 COMPLETIONS = (("who", "who-has"),

@@ -8,15 +8,15 @@ import shutil
 import socket
 import subprocess
 
-from harness import objects
-from harness.cases import case, expect, expect_equal
-from harness.cluster import GOSSIP_PORT, make_key
-from harness.mock_hub import MockHub
-from harness.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth
-from harness.namespace import LyingDns, enter_private_network
-from harness.objects import STORE_KEYS, write_private
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth
+from harness.network.namespace import LyingDns, enter_private_network
+from harness.nodes.cluster import GOSSIP_PORT, make_key
 from harness.operations.doctor import containerd_files, doctor, expect_diagnosis, problems_of_all
-from harness.process import wait_for
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers import objects
+from harness.servers.objects import STORE_KEYS, write_private
 
 
 def checks_of(found):

@@ -9,20 +9,20 @@ import re
 import subprocess
 import tarfile
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import make_key, to_yaml
-from harness.hub_clients import ENVIRONMENTS, hashes_in, hashes_of
-from harness.hub_content import Lfs
-from harness.image import make_image
-from harness.lan import Lan
-from harness.mock_hub import MockHub
-from harness.mock_registry import Authority, MockRegistry, Response
-from harness.objects import STORE_KEYS, tool
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import ENVIRONMENTS, hashes_in, hashes_of
+from harness.clients.s3_client import S3Client
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import Authority, MockRegistry, Response
+from harness.network.lan import Lan
+from harness.nodes.cluster import make_key, to_yaml
 from harness.operations.documentation import TREE, blocks, commands, pages, test_names
 from harness.operations.empty_machine import EmptyMachine, output_of
-from harness.process import wait_for
-from harness.s3_client import S3Client
+from harness.origins.image import make_image
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import STORE_KEYS, tool
 
 ON_KUBERNETES = "node_cases: helm puts waggle on three nodes"
 # (page, pattern for the start of the command, why it is not run here, the test that covers it or None)
@@ -32,7 +32,7 @@ NOT_RUN = [
     ("README.md", r"\./dev package|apt-get install|systemctl", "needs a package build and machines with systemd",
      "package: the package: two machines install it"),
     ("bare-metal.md", r"tar -xzf|/usr/lib/waggle/uninstall", "needs a package build", "package: the tarball brings"),
-    ("bare-metal.md", r"apt-get install|dev\.d/msgpack|meson setup", "a whole build takes minutes",
+    ("bare-metal.md", r"apt-get install|dev\.d/build/msgpack|meson setup", "a whole build takes minutes",
      "install: two nodes pull as an unprivileged user"),
     ("clouds.md", r"helm |kubectl ", "needs Kubernetes", "platform_cases: zones come from Node labels"),
     ("clouds.md", r"waggle (mount|warm) |aws ", "needs buckets at two clouds", "cloud_stores: GCS: three nodes mount a folder"),
@@ -121,7 +121,7 @@ class Origins:
 def install(host, origins, key):
     """A machine as the README leaves it, with the configuration of the README, the S3 guide and the runtime guide."""
     if not os.path.exists(f"{ENVIRONMENTS}/2/ready"):
-        raise Skip("run dev.d/hub_clients.sh")
+        raise Skip("run dev.d/tools/hub_clients.sh")
     tools = [os.path.dirname(tool("python")), os.path.dirname(tool("s5cmd")), f"{ENVIRONMENTS}/2/bin"]
     sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
     machine = EmptyMachine(host, tools, {"SSL_CERT_FILE": "/etc/ca.pem", "LANG": "C.UTF-8", **sanitizers})

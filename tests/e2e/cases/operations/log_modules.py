@@ -4,11 +4,11 @@ import json
 import os
 import re
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.mock_hub import MockHub
-from harness.mock_pulls import log_lines
-from harness.process import wait_for
+from harness.clients.basic import http_get
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import log_lines
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 def json_lines(node, text):

@@ -6,19 +6,19 @@ import pathlib
 import re
 import textwrap
 
-from harness.cases import case, expect, expect_equal
-from harness.chart import render
-from harness.clients import http_get, http_pull
-from harness.cluster import ROOT, merged
-from harness.hub_clients import expect_snapshot, model_files
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_pulls import ask, mock_with_image
-from harness.mock_registry import digest_of, error
-from harness.objects import LOCAL, create_local_bucket, s3
+from harness.clients.basic import http_get, http_pull
+from harness.clients.hub_clients import expect_snapshot, model_files
+from harness.deployment.chart import render
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import ask, mock_with_image
+from harness.mocks.mock_registry import digest_of, error
+from harness.mocks.store import Store, blobs_url
+from harness.nodes.cluster import ROOT, merged
 from harness.operations.prometheus import ALERTS, DASHBOARD, Prometheus, promtool, selectors
-from harness.process import wait_for
-from harness.store import Store, blobs_url
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL, create_local_bucket, s3
 
 ALERT_TESTS = pathlib.Path(ROOT, "tests", "e2e", "prometheus_alerts_test.yaml")
 PROTOCOLS = ("oci", "overlaybd", "huggingface", "object")

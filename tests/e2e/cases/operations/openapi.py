@@ -9,18 +9,18 @@ import os
 import re
 from pathlib import Path
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.clients import http_get, http_pull, http_request
-from harness.cluster import OPS_PORT, ROOT, merged
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_pulls import new_image
-from harness.mock_registry import MockRegistry
-from harness.namespace import enter_private_network
-from harness.objects import IS_SOAK, create_local_bucket, keys_config, s3
+from harness.clients.basic import http_get, http_pull, http_request
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import new_image
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.namespace import enter_private_network
+from harness.nodes.cluster import OPS_PORT, ROOT, merged
 from harness.operations.ops_proxy import OpsProxy
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import IS_SOAK, create_local_bucket, keys_config, s3
 
 DESCRIPTION = Path(ROOT, "api", "openapi.yaml")
 SCHEMATHESIS = Path(ROOT, ".deps", "schemathesis", "bin", "schemathesis")
@@ -123,7 +123,7 @@ def run_schemathesis(scratch, proxy, known, *options):
 @case("schemathesis finds no server error and no schema violation; ops.expose guards every route")
 def _(context):
     if not SCHEMATHESIS.exists():
-        raise Skip("run dev.d/web_tools.sh")
+        raise Skip("run dev.d/tools/web_tools.sh")
     if os.geteuid() != 0:
         raise Skip("needs root for a network of its own, because generated requests name arbitrary hosts")
     enter_private_network(context.scratch, [OTHER_ADDRESS])

@@ -4,12 +4,12 @@ import http.client
 import os
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull
-from harness.cluster import program
-from harness.image import MIB
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_cached, wait_same_index
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_cached, wait_same_index
 
 SAMPLE_BYTES = 4096
 

@@ -8,16 +8,16 @@ import os
 import pathlib
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_request
-from harness.hub_clients import bearer, expect_snapshot, file_url, model_files
-from harness.mock_hub import MockHub
-from harness.mock_pulls import ask, new_image
-from harness.mock_registry import BasicAuth, MockRegistry, Response, TokenAuth, basic, redirect
-from harness.objects import s3, write_private
+from harness.clients.basic import HOST, http_get, http_request
+from harness.clients.hub_clients import bearer, expect_snapshot, file_url, model_files
+from harness.clients.s3_client import Keys
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import ask, new_image
+from harness.mocks.mock_registry import BasicAuth, MockRegistry, Response, TokenAuth, basic, redirect
+from harness.mocks.store import blobs_url
 from harness.operations import leaks
-from harness.s3_client import Keys
-from harness.store import blobs_url
+from harness.runner.cases import case, expect, expect_equal
+from harness.servers.objects import s3, write_private
 
 
 class Secrets(dict):

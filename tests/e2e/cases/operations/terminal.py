@@ -6,14 +6,14 @@ import pathlib
 import re
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry, Response
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry, Response
+from harness.nodes.cluster import program
 from harness.operations.terminal import Terminal
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 CONTROL = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 SCREEN_MODES = ("alternate_on", "cursor_flag", "wrap_flag")

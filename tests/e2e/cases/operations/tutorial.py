@@ -5,10 +5,10 @@ import pathlib
 import re
 import shlex
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.lan import Lan
+from harness.network.lan import Lan
+from harness.nodes.cluster import program
 from harness.operations.documentation import blocks, commands
+from harness.runner.cases import case, expect, expect_equal
 
 PAGE = "tutorial.md"
 SEPARATOR = "--- next command ---"

@@ -11,20 +11,20 @@ import os
 import re
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_pull
-from harness.cluster import merged
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_pulls import new_image
-from harness.mock_registry import MockRegistry
-from harness.namespace import enter_private_network
-from harness.objects import create_local_bucket, keys_config, s3
+from harness.clients.basic import http_get, http_pull
+from harness.clients.s3_client import quote
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import new_image
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.namespace import enter_private_network
+from harness.nodes.cluster import merged
 from harness.operations.browser import Browser
 from harness.operations.ops_proxy import OpsProxy
-from harness.process import Timeout, wait_for
-from harness.s3_client import quote
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import Timeout, wait_for
+from harness.servers.objects import create_local_bucket, keys_config, s3
 
 HTML = "<img src=x onerror=alert(1)>"
 UNITS = ["B", "KiB", "MiB", "GiB"]

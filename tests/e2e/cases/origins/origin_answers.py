@@ -4,10 +4,10 @@ import base64
 import dataclasses
 import json
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.mock_registry import MockRegistry, Response, digest_of, redirect
+from harness.clients.basic import http_get
+from harness.mocks.mock_registry import MockRegistry, Response, digest_of, redirect
 from harness.origins.content import Layer, expect_at_most
+from harness.runner.cases import case, expect, expect_equal
 
 SIGNED_TYPE = "application/vnd.docker.distribution.manifest.v1+prettyjws"
 

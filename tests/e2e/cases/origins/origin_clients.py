@@ -4,14 +4,14 @@ import json
 import os
 import subprocess
 
-from harness.cases import Skip, expect, expect_equal, long_case
-from harness.cluster import ROOT
-from harness.hub_clients import ENVIRONMENTS, HubClient, hashes_in
-from harness.image import INDEX_TYPE, MANIFEST_TYPE
-from harness.mock_hub import Lfs, MockHub
-from harness.mock_pulls import mock_with_image
-from harness.mock_registry import Response
+from harness.clients.hub_clients import ENVIRONMENTS, HubClient, hashes_in
+from harness.mocks.mock_hub import Lfs, MockHub
+from harness.mocks.mock_pulls import mock_with_image
+from harness.mocks.mock_registry import Response
+from harness.nodes.cluster import ROOT
 from harness.origins.content import expect_at_most
+from harness.origins.image import INDEX_TYPE, MANIFEST_TYPE
+from harness.runner.cases import Skip, expect, expect_equal, long_case
 
 ORAS = os.path.join(ROOT, ".deps", "conda", "oras", "bin", "oras")
 ARTIFACT_TYPE = "application/vnd.example.signature"
@@ -34,7 +34,7 @@ print(len(values), hash(tuple(values)))
 
 def oras(context, *arguments):
     if not os.access(ORAS, os.X_OK):
-        raise Skip("run dev.d/oras.sh")
+        raise Skip("run dev.d/tools/oras.sh")
     done = subprocess.run([ORAS, *arguments], env={"HOME": context.scratch.dir("oras")}, capture_output=True, text=True,
                           timeout=60)
     expect(done.returncode == 0, f"oras {' '.join(arguments)}: {done.stderr}")
@@ -98,7 +98,7 @@ def _(context):
 @long_case("pyarrow reads one column of a Hub dataset without the node fetching the rest")
 def _(context):
     if not os.path.exists(os.path.join(ENVIRONMENTS, "pyarrow", "ready")):
-        raise Skip("run dev.d/hub_clients.sh pyarrow")
+        raise Skip("run dev.d/tools/hub_clients.sh pyarrow")
     hub = MockHub(context.scratch)
     control = HubClient(context.scratch, "pyarrow", hub.endpoint)
     path = os.path.join(control.home, "train.parquet")

@@ -7,20 +7,20 @@ import socket
 import ssl
 import urllib.parse
 
-from harness import overlaybd
-from harness.cases import case, expect, expect_equal
-from harness.cluster import merged
+from harness.clients import overlaybd
+from harness.clients.hub_clients import ALL_VERSIONS, HubClient, in_background
 from harness.datasets.meter import credentials_file
 from harness.datasets.mock_aws import MockAws
-from harness.hub_clients import ALL_VERSIONS, HubClient, in_background
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import Authority, MockRegistry, Response, ranged, redirect
-from harness.objects import BACKED
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import Authority, MockRegistry, Response, ranged, redirect
+from harness.mocks.store import allow, blobs_url
+from harness.nodes.cluster import merged
 from harness.operations.commands import cached
 from harness.origins.content import HubFile, Layer
-from harness.process import wait_for
-from harness.store import allow, blobs_url
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED
 
 SIZE = 24 * MIB  # more than the sockets between a node and a client hold
 

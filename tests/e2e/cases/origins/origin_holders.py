@@ -4,11 +4,11 @@ import pathlib
 import time
 import urllib.request
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
 from harness.origins.content import Layer, expect_at_most
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 CONTAINERD = {"User-Agent": "containerd/v1.7.0"}
 

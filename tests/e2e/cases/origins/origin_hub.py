@@ -3,11 +3,11 @@
 import json
 import time
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import http_get, http_request
-from harness.hub_clients import in_background
-from harness.mock_hub import MockHub, Response
+from harness.clients.basic import http_get, http_request
+from harness.clients.hub_clients import in_background
+from harness.mocks.mock_hub import MockHub, Response
 from harness.origins.content import HubFile
+from harness.runner.cases import case, expect, expect_equal, long_case
 
 JSON = {"Content-Type": "application/json"}
 

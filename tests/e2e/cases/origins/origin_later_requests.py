@@ -6,14 +6,14 @@ import threading
 import time
 from http.client import HTTPConnection
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import HOST
-from harness.cluster import CLOSED_PORT
-from harness.hub_clients import in_background
-from harness.image import MIB
-from harness.mock_registry import MockRegistry, TokenAuth
+from harness.clients.basic import HOST
+from harness.clients.hub_clients import in_background
+from harness.mocks.mock_registry import MockRegistry, TokenAuth
+from harness.nodes.cluster import CLOSED_PORT
 from harness.origins.content import Layer
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 
 @contextlib.contextmanager

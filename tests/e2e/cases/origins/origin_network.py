@@ -6,17 +6,17 @@ import socket
 import subprocess
 import time
 
-from harness.cases import alone, expect, expect_equal, long_case
-from harness.clients import HOST, http_get
-from harness.cluster import GOSSIP_PORT, merged
-from harness.hub_clients import in_background
-from harness.mock_hub import MockHub
-from harness.mock_pulls import containerd_behind, new_image
-from harness.mock_registry import MockRegistry, TokenAuth
-from harness.namespace import DNS_ADDRESS, LyingDns, enter_private_network
+from harness.clients.basic import HOST, http_get
+from harness.clients.hub_clients import in_background
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import containerd_behind, new_image
+from harness.mocks.mock_registry import MockRegistry, TokenAuth
+from harness.network.namespace import DNS_ADDRESS, LyingDns, enter_private_network
+from harness.nodes.cluster import GOSSIP_PORT, merged
 from harness.operations.doctor import doctor
 from harness.origins.content import HubFile, Layer, expect_at_most
-from harness.process import wait_for
+from harness.runner.cases import alone, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 SILENT_ADDRESS = "127.0.0.54"
 

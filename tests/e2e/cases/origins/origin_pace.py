@@ -6,14 +6,14 @@ import os
 import signal
 import urllib.request
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.hub_content import Lfs
-from harness.image import MIB
+from harness.mocks.hub_content import Lfs
 from harness.origins.content import expect_at_most
+from harness.origins.image import MIB
 from harness.paired.client import CLIENTS
 from harness.paired.generator import PROTOCOLS, Read, Traits
 from harness.paired.origin import BUCKET, Origin
-from harness.process import private_net, wait_for
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import private_net, wait_for
 
 
 class Site:

@@ -6,15 +6,15 @@ import random
 import threading
 import urllib.parse
 
-from harness.cases import Skip, alone, case, expect, expect_copies, expect_equal, long_case
-from harness.image import MIB
-from harness.limiter import TokenBucket
-from harness.mock_hub import MockHub
-from harness.mock_pulls import mock_with_image
-from harness.mock_registry import MockRegistry
+from harness.clients.runtimes import Containerd2WithCri
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import mock_with_image
+from harness.mocks.mock_registry import MockRegistry
 from harness.origins.content import HubFile, Layer
-from harness.process import wait_for
-from harness.runtimes import Containerd2WithCri
+from harness.origins.image import MIB
+from harness.origins.limiter import TokenBucket
+from harness.runner.cases import Skip, alone, case, expect, expect_copies, expect_equal, long_case
+from harness.runner.process import wait_for
 
 CONTAINERD = {"User-Agent": "containerd/v2.4.0"}
 OLLAMA = {"User-Agent": "ollama/0.24.0"}
@@ -104,7 +104,7 @@ def _(context):
 @alone
 def _(context):
     if not Containerd2WithCri.can_be_tried():
-        raise Skip("needs root and dev.d/containerd2.sh")
+        raise Skip("needs root and dev.d/tools/containerd2.sh")
     registry, image = mock_with_image(context, 96 * MIB, 40 * MIB, 24 * MIB, 5 * MIB)
     nodes = context.cluster(registry, 3).nodes
     clients = [Containerd2WithCri(context.scratch, node.name).start() for node in nodes]
@@ -120,7 +120,7 @@ def _(context):
 @case("containerd 2 pulls a layer whose later ranges wait for longer than first_byte")
 def _(context):
     if not Containerd2WithCri.can_be_tried():
-        raise Skip("needs root and dev.d/containerd2.sh")
+        raise Skip("needs root and dev.d/tools/containerd2.sh")
     registry, image = mock_with_image(context, 24 * MIB)
     node = context.cluster(registry, 1, {"mirror": {"first_byte": "1s"}}).nodes[0]
     client = Containerd2WithCri(context.scratch, node.name).start()

@@ -4,14 +4,14 @@ import concurrent.futures
 import dataclasses
 import time
 
-from harness.cases import alone, case, expect_copies, expect_equal, long_case
-from harness.clients import Skopeo
-from harness.image import MIB
-from harness.limiter import Quota
-from harness.mock_pulls import containerd_behind, new_image
-from harness.mock_registry import MockRegistry, TokenAuth, redirect
+from harness.clients.basic import Skopeo
+from harness.clients.runtimes import ContainerdWithCri
+from harness.mocks.mock_pulls import containerd_behind, new_image
+from harness.mocks.mock_registry import MockRegistry, TokenAuth, redirect
 from harness.origins.content import expect_at_most
-from harness.runtimes import ContainerdWithCri
+from harness.origins.image import MIB
+from harness.origins.limiter import Quota
+from harness.runner.cases import alone, case, expect_copies, expect_equal, long_case
 
 
 @dataclasses.dataclass

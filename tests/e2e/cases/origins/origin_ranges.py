@@ -4,13 +4,13 @@ import concurrent.futures
 import email
 import http.client
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.hub_clients import in_background
-from harness.image import MIB
-from harness.mock_hub import MockHub, Response
-from harness.mock_registry import MockRegistry
+from harness.clients.hub_clients import in_background
+from harness.mocks.mock_hub import MockHub, Response
+from harness.mocks.mock_registry import MockRegistry
 from harness.origins.content import HubFile, Layer, expect_at_most
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 SHORT = 50_000
 CHUNK_BYTES_MAX = 4 * MIB

@@ -3,11 +3,11 @@
 import math
 import time
 
-from harness.cases import case, expect_equal, long_case
-from harness.image import MIB
-from harness.limiter import Quota
-from harness.mock_registry import ODDITIES, MockRegistry
+from harness.mocks.mock_registry import ODDITIES, MockRegistry
 from harness.origins.content import Layer, expect_at_most
+from harness.origins.image import MIB
+from harness.origins.limiter import Quota
+from harness.runner.cases import case, expect_equal, long_case
 
 
 class LateFirstByte:

@@ -10,19 +10,19 @@ import socket
 import ssl
 import urllib.parse
 
-from harness.activation import Activated, Storing
-from harness.cases import Skip, case, expect, expect_equal, long_case
-from harness.chart import render
-from harness.clients import http_get
-from harness.cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, merged
-from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background
-from harness.image import MIB
-from harness.mock_hub import Lfs, MockHub
-from harness.mock_registry import MockRegistry
-from harness.namespace import enter_private_network
-from harness.objects import tls_config
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import HubClient, hashes_in, hashes_of, in_background
+from harness.deployment.chart import render
+from harness.mocks.mock_hub import Lfs, MockHub
+from harness.mocks.mock_registry import MockRegistry
+from harness.network.namespace import enter_private_network
+from harness.nodes.activation import Activated, Storing
+from harness.nodes.cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, merged
 from harness.origins.content import HubFile, Layer, expect_at_most
-from harness.process import Timeout, free_port, wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal, long_case
+from harness.runner.process import Timeout, free_port, wait_for
+from harness.servers.objects import tls_config
 
 OBJECTS_PORT = 30006
 CLIENT_PORTS = (MIRROR_PORT, HUGGINGFACE_PORT, OBJECTS_PORT)
@@ -190,7 +190,7 @@ def _(context):
 def _(context):
     release = os.path.join(ROOT, ".deps", "release", "f09dcbf5", "waggled")
     if not os.path.exists(release):
-        raise Skip("run dev.d/release.sh f09dcbf5")
+        raise Skip("run dev.d/release/release.sh f09dcbf5")
     hub = MockHub(context.scratch)
     file = HubFile(hub, 100_000)
     node, service = storing_node(context, hub)

@@ -2,11 +2,11 @@
 
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import in_background
-from harness.mock_pulls import ask, mock_with_image, new_image, resolved
-from harness.mock_registry import error
+from harness.clients.hub_clients import in_background
+from harness.mocks.mock_pulls import ask, mock_with_image, new_image, resolved
+from harness.mocks.mock_registry import error
 from harness.origins.content import Layer
+from harness.runner.cases import case, expect, expect_equal
 
 
 @case("after a 429 for a layer, a moved tag gives the new image or a fallback on every node")

@@ -2,9 +2,9 @@
 
 To look into a seed: `python3 bench/paired/paired_bench.py --restarts --trace --seeds N`."""
 
-from harness.cases import case, expect, long_case
 from harness.paired.generator import START_SEEDS
 from harness.paired.runner import run_seeds
+from harness.runner.cases import case, expect, long_case
 
 QUICK_SEEDS = (1, 9, 11, 23, 27, 33, 34, 52)  # short direct runs that cover every protocol and cluster state
 QUICK_START_SEEDS = (1003, 1017, 1019, 1022)  # both URL styles; a restart, slow holders and a layer above the quota

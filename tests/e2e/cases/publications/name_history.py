@@ -7,16 +7,16 @@ import random
 import shutil
 import urllib.parse
 
-from harness.cases import expect, expect_equal, long_case
-from harness.clients import HOST, http_request
+from harness.clients.basic import HOST, http_request
 from harness.history.partition import Partitions
-from harness.mock_hub import MockHub
-from harness.mock_pulls import new_image
-from harness.mock_registry import MockRegistry
-from harness.needs import needs_programs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import new_image
+from harness.mocks.mock_registry import MockRegistry
 from harness.operations.commands import run, run_json
 from harness.operations.trees import User, open_to_users, write_tree
-from harness.process import wait_for
+from harness.runner.cases import expect, expect_equal, long_case
+from harness.runner.needs import needs_programs
+from harness.runner.process import wait_for
 
 from .name_outages import TAG, refuse
 

@@ -4,14 +4,14 @@ import os
 import pathlib
 import time
 
-from harness.cases import case, expect_equal
-from harness.clients import HOST, http_pull, http_request
-from harness.hub_clients import expect_snapshot, file_url, model_files
-from harness.mock_hub import MockHub
-from harness.mock_pulls import mock_with_image, new_image, resolved
-from harness.mock_registry import error
+from harness.clients.basic import HOST, http_pull, http_request
+from harness.clients.hub_clients import expect_snapshot, file_url, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_pulls import mock_with_image, new_image, resolved
+from harness.mocks.mock_registry import error
 from harness.operations.commands import restart, run, run_json, start_nodes
-from harness.process import wait_for
+from harness.runner.cases import case, expect_equal
+from harness.runner.process import wait_for
 
 from ..models.hub_offline import MODEL, status_of
 

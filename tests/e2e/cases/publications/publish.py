@@ -8,13 +8,13 @@ import time
 
 from harness.buckets.machine_faults import SmallDisk
 from harness.buckets.replicas import replica_path
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import IS_SOAK
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
+from harness.clients.hub_clients import IS_SOAK
+from harness.mocks.mock_registry import MockRegistry
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import change_values, describe_tree, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from ..volumes.mount import start_with_model
 from ..volumes.mount_jobs import jobs, volumes

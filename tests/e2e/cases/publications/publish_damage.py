@@ -3,11 +3,11 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
 from harness.operations.commands import finish, run, start
 from harness.operations.trees import describe_tree, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from ..volumes.mount_jobs import volumes
 from .publish_users import NAME, start_with_users

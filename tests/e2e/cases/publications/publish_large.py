@@ -2,10 +2,10 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
 from harness.operations.commands import run
 from harness.operations.trees import change_values, describe_tree, write_tree
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
 
 from ..volumes.mount import start_with_model
 from .publish import NAME, mounted, peer_bytes

@@ -2,10 +2,10 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
 from harness.operations.commands import run, run_json
 from harness.operations.trees import describe_tree, write_tree
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
 
 from .publish import NAME, mounted
 from .publish_users import start_with_users

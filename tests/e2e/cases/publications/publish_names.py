@@ -6,14 +6,14 @@ import pathlib
 import pwd
 import shutil
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MIB
-from harness.mock_pulls import mock_with_image
-from harness.mock_registry import MockRegistry
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_pulls import mock_with_image
+from harness.mocks.mock_registry import MockRegistry
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import User, describe_tree, open_to_users, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from .publish import NAME, mounted, pinned_versions
 from .publish_users import start_with_users

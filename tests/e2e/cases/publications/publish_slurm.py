@@ -6,12 +6,12 @@ import re
 import shutil
 import subprocess
 
-from harness.cases import Skip, alone, expect_equal, long_case
-from harness.cluster import ROOT, program
-from harness.image import MIB
-from harness.lan import Lan
+from harness.network.lan import Lan
+from harness.nodes.cluster import ROOT, program
 from harness.operations.trees import open_to_users, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, alone, expect_equal, long_case
+from harness.runner.process import wait_for
 
 NODES, MBIT, FILE_MIB, USER = 4, 80, 48, "daemon"
 CONFIG = """ClusterName=test
@@ -84,7 +84,7 @@ class Site:
 @alone
 def _(context):
     if not shutil.which("slurmctld"):
-        raise Skip("run dev.d/setup.sh slurm")
+        raise Skip("run dev.d/build/setup.sh slurm")
     site = Site(context.scratch)
     source = write_tree(context.scratch.dir("env"), {"bin/train": b"#!/bin/sh\necho trained on $(hostname) as $(id -un)\n"})
     os.chmod(f"{source}/bin/train", 0o755)

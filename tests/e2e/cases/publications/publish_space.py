@@ -6,17 +6,17 @@ import shutil
 import subprocess
 
 from harness.buckets.machine_faults import SmallDisk
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST
-from harness.cluster import merged
-from harness.hub_clients import IS_SOAK
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
-from harness.objects import LOCAL, create_local_bucket, keys_config, s3
+from harness.clients.basic import HOST
+from harness.clients.hub_clients import IS_SOAK
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import merged
 from harness.operations.commands import cached, finish, restart, run, start
 from harness.operations.trees import User, describe_tree, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import LOCAL, create_local_bucket, keys_config, s3
 
 from .publish_users import NAME, start_with_users
 

@@ -10,12 +10,12 @@ import struct
 import subprocess
 import zipfile
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.image import MIB
+from harness.nodes.cluster import program
 from harness.operations.commands import finish, run, run_json, start
 from harness.operations.trees import change_values, describe_tree, write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from ..volumes.mount import start_with_model
 from .publish import NAME, mounted, peer_bytes

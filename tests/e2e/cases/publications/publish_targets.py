@@ -4,11 +4,11 @@ import os
 import pathlib
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.needs import needs_mounts
 from harness.operations.commands import run
 from harness.operations.trees import describe_tree, write_tree
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
 
 from .publish_users import start_with_users
 

@@ -2,14 +2,14 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import merged
-from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.image import MIB
-from harness.mock_hub import MockHub
+from harness.clients.hub_clients import hashes_in, hashes_of, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import merged
 from harness.operations.commands import restart, run
 from harness.operations.csi_client import OK, CsiDriver
 from harness.operations.trees import User, describe_tree, open_to_users, write_tree
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
 
 from .publish import damage
 

@@ -2,14 +2,14 @@
 
 import time
 
-from harness.cases import case, expect
-from harness.mock_registry import error
+from harness.mocks.mock_registry import error
 from harness.pulls.client import Way
 from harness.pulls.daemons import Containerd, Containerd2, Ollama
 from harness.pulls.enroot import Enroot
 from harness.pulls.registries import PRIVATE, PUBLIC
 from harness.pulls.tools import Apptainer, Skopeo
 from harness.pulls.world import World
+from harness.runner.cases import case, expect
 
 
 @case("Apptainer waits for a layer whose first byte comes after 9 s")

@@ -3,15 +3,15 @@
 import http.client
 import re
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.cluster import HUGGINGFACE_PORT
-from harness.mock_hub import MockHub, Response
-from harness.mock_registry import basic
+from harness.clients.basic import http_get
+from harness.mocks.mock_hub import MockHub, Response
+from harness.mocks.mock_registry import basic
+from harness.nodes.cluster import HUGGINGFACE_PORT
 from harness.pulls.client import Way
 from harness.pulls.registries import PRIVATE, PUBLIC
 from harness.pulls.tools import Skopeo
 from harness.pulls.world import World
+from harness.runner.cases import case, expect, expect_equal
 
 CACHED_NAMES_MAX = 16_384
 

@@ -2,14 +2,14 @@
 
 import contextlib
 
-from harness.cases import case, expect
-from harness.mock_registry import BasicAuth, error
+from harness.mocks.mock_registry import BasicAuth, error
 from harness.pulls.client import Way
 from harness.pulls.daemons import Docker
 from harness.pulls.enroot import Enroot
 from harness.pulls.registries import PRIVATE, PUBLIC
 from harness.pulls.tools import Apptainer, ApptainerWithVariables, Oras, Skopeo
 from harness.pulls.world import World
+from harness.runner.cases import case, expect
 
 
 @case("under challenge, APPTAINER_DOCKER_PASSWORD does not reach the default registry's token server")

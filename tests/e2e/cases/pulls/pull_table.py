@@ -5,14 +5,14 @@ import contextlib
 import functools
 import os
 
-from harness.cases import alone, case, expect, expect_copies
-from harness.image import MIB
+from harness.origins.image import MIB
 from harness.pulls.client import Way
 from harness.pulls.daemons import Containerd, Containerd2, Docker, Ollama
 from harness.pulls.enroot import Enroot
 from harness.pulls.registries import PRIVATE, PUBLIC
 from harness.pulls.tools import Apptainer, ApptainerWithVariables, Oras, Skopeo
 from harness.pulls.world import World
+from harness.runner.cases import alone, case, expect, expect_copies
 
 CLIENTS = (Apptainer, ApptainerWithVariables, Skopeo, Oras, Containerd, Containerd2, Docker, Ollama, Enroot)
 WARM_COPIES_MAX = 0.001  # an access check reads one byte of a blob

@@ -3,12 +3,12 @@
 import hashlib
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_request
-from harness.image import MIB
-from harness.process import wait_for
-from harness.store import Store, blobs_url
-from harness.token_auth import PrivateRegistry
+from harness.clients.basic import HOST, http_get, http_request
+from harness.mocks.store import Store, blobs_url
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.token_auth import PrivateRegistry
 
 CHALLENGE = {"mirror": {"access": "challenge"}, "ops": {"expose": "all"}}
 

@@ -6,13 +6,13 @@ import os
 import pathlib
 import threading
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal
-from harness.clients import http_get, http_request
-from harness.image import MIB
+from harness.clients.basic import http_get, http_request
+from harness.clients.overlaybd import TAR_HEADER, Layer
+from harness.mocks.store import Store, allow, blobs_url
 from harness.operations.commands import run
-from harness.overlaybd import TAR_HEADER, Layer
-from harness.process import wait_for
-from harness.store import Store, allow, blobs_url
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal
+from harness.runner.process import wait_for
 
 CHUNK = 256 * 1024
 NO_DEADLINE = {"mirror": {"first_byte": "1h"}}  # a request that waits for it outlasts the case

@@ -8,12 +8,12 @@ import os
 import subprocess
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import ROOT
-from harness.image import MIB, add_index, make_image
-from harness.process import wait_for
-from harness.runtimes import Buildah, Containerd2WithCri, ContainerdWithCri, SkopeoWithMirror
-from harness.token_auth import PrivateRegistry
+from harness.clients.runtimes import Buildah, Containerd2WithCri, ContainerdWithCri, SkopeoWithMirror
+from harness.nodes.cluster import ROOT
+from harness.origins.image import MIB, add_index, make_image
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.token_auth import PrivateRegistry
 
 PULLER = ("puller", "a secret of 1 node")
 
@@ -55,7 +55,7 @@ def expect_one_download_by_waggle(registry, image):
 
 
 def containerd2_case(name):
-    """A case for machines where dev.d/containerd2.sh has built containerd 2.x: `./dev soak clients` does that."""
+    """A case for machines where dev.d/tools/containerd2.sh has built containerd 2.x: `./dev soak clients` does that."""
     return case(name) if Containerd2WithCri.can_be_tried() else lambda function: function
 
 

@@ -7,11 +7,11 @@ import re
 import sys
 import urllib.parse
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get, http_request
-from harness.cluster import ROOT
-from harness.image import CONFIG_TYPE, LAYER_TYPE, MANIFEST_TYPE
-from harness.spec_registry import INDEX_TYPE, SpecRegistry
+from harness.clients.basic import http_get, http_request
+from harness.mocks.spec_registry import INDEX_TYPE, SpecRegistry
+from harness.nodes.cluster import ROOT
+from harness.origins.image import CONFIG_TYPE, LAYER_TYPE, MANIFEST_TYPE
+from harness.runner.cases import case, expect, expect_equal
 
 REPO = "team/app"
 DOCKER_TYPE = "application/vnd.docker.distribution.manifest.v2+json"
@@ -393,7 +393,7 @@ def _(context):
 
 @case("a clause without a test that ran and passed is named")
 def _(_context):
-    sys.path.insert(0, os.path.join(ROOT, "dev.d"))
+    sys.path.insert(0, os.path.join(ROOT, "dev.d", "test"))
     from conformance import problems
     page = """
 | clause | section | what it asks | proven by |

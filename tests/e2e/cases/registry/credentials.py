@@ -6,24 +6,15 @@ import json
 import os
 import re
 
-from harness.cases import alone, case, expect, expect_copies, expect_equal, long_case
-from harness.clients import HOST, http_get, http_pull
-from harness.image import MIB
-from harness.mock_pulls import (
-    ask,
-    containerd_behind,
-    expect_only_waggle_fetched,
-    log_lines,
-    mock_with_image,
-    new_image,
-    resolved,
-    upstream_findings,
-    write_file,
-)
-from harness.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth, basic, error, redirect
-from harness.process import wait_for
-from harness.runtimes import Containerd2WithCri, ContainerdWithCri
-from harness.token_auth import PrivateRegistry
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.clients.runtimes import Containerd2WithCri, ContainerdWithCri
+from harness.mocks.mock_pulls import (ask, containerd_behind, expect_only_waggle_fetched, log_lines, mock_with_image, new_image,
+                                      resolved, upstream_findings, write_file)
+from harness.mocks.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth, basic, error, redirect
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_copies, expect_equal, long_case
+from harness.runner.process import wait_for
+from harness.servers.token_auth import PrivateRegistry
 
 ANN = ("ann", "a pull secret")
 CONTAINERD = Containerd2WithCri if os.environ.get("WAGGLE_CONTAINERD") == "2" else ContainerdWithCri

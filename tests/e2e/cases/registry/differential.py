@@ -7,10 +7,10 @@ WAGGLE_DIFFERENTIAL=full tries every pair. WAGGLE_CONTAINERD=2 uses containerd 2
 import dataclasses
 import os
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.mock_registry import ODDITIES, Response, error, redirect
-from harness.site import Site, copy, waggle_json, write
-from harness.trees import snapshot
+from harness.deployment.trees import snapshot
+from harness.mocks.mock_registry import ODDITIES, Response, error, redirect
+from harness.network.site import Site, copy, waggle_json, write
+from harness.runner.cases import Skip, case, expect, expect_equal
 
 GENERATION = int(os.environ.get("WAGGLE_CONTAINERD", "1"))
 LOCAL_PULLS = '[plugins."io.containerd.cri.v1.images"]\n  use_local_image_pull = true\n'

@@ -7,11 +7,11 @@ WAGGLE_FAULTS_FULL=1 (./dev soak) every fault meets every client.
 import concurrent.futures
 import os
 
-from harness.cases import Skip, case, expect
-from harness.clients import Containerd2, http_pull
-from harness.cluster import Cluster
-from harness.fault_rows import CASES, Table
-from harness.image import MIB
+from harness.clients.basic import Containerd2, http_pull
+from harness.nodes.cluster import Cluster
+from harness.origins.fault_rows import CASES, Table
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect
 
 FULL = bool(os.environ.get("WAGGLE_FAULTS_FULL"))
 BY_CONTAINERD = ("stall before the head, for ever", "503, for ever", "wrong bytes, once",
@@ -75,5 +75,5 @@ if FULL:
     @case("every fault before containerd 2.x with parallel fetches")
     def _(context):
         if not Containerd2.can_be_tried():
-            raise Skip("containerd 2.x: dev.d/containerd2.sh has to build it first, and root is needed")
+            raise Skip("containerd 2.x: dev.d/tools/containerd2.sh has to build it first, and root is needed")
         judge(table(context).run([(fault, "containerd2") for fault in CASES]))

@@ -6,11 +6,11 @@ import random
 import statistics
 import time
 
-from harness.cases import Context, Skip, case, expect
-from harness.clients import http_get
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
-from harness.process import Scratch
+from harness.clients.basic import http_get
+from harness.mocks.mock_registry import MockRegistry
+from harness.origins.image import MIB
+from harness.runner.cases import Context, Skip, case, expect
+from harness.runner.process import Scratch
 
 EGRESS_MAX = 1.05
 STEP = 256 * 1024

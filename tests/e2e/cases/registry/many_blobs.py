@@ -4,10 +4,10 @@ import concurrent.futures
 import pathlib
 import resource
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import HOST, http_get
-from harness.mock_registry import MockRegistry, digest_of
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import MockRegistry, digest_of
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 BLOBS = 1100  # a node has at most 1,024 swarms, and a session 1,024 open blobs
 DESCRIPTORS = 1024

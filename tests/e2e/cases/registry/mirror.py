@@ -3,11 +3,11 @@
 import http.client
 import json
 
-from harness.cases import alone, case, expect, expect_equal
-from harness.clients import Containerd, Skopeo, http_get, http_request
-from harness.cluster import MIRROR_PORT
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import Containerd, Skopeo, http_get, http_request
+from harness.nodes.cluster import MIRROR_PORT
+from harness.origins.image import MIB
+from harness.runner.cases import alone, case, expect, expect_equal
+from harness.runner.process import wait_for
 
 NS = "?ns=registry.test"
 NO_DEADLINE = {"first_byte": "1h"}  # a request that waits for anything outlasts the case

@@ -7,12 +7,12 @@ import json
 import time
 from http.client import HTTPConnection, IncompleteRead
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_request
-from harness.mock_pulls import mock_with_image
-from harness.mock_registry import MockRegistry, Response, TokenAuth, basic, digest_of
+from harness.clients.basic import HOST, http_get, http_request
+from harness.mocks.mock_pulls import mock_with_image
+from harness.mocks.mock_registry import MockRegistry, Response, TokenAuth, basic, digest_of
 from harness.origins.content import Layer
-from harness.process import wait_for
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 APPTAINER = {"User-Agent": "go-containerregistry/v0.20.2"}
 

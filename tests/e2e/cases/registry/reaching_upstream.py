@@ -6,22 +6,13 @@ import socket
 import subprocess
 import types
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull
-from harness.mock_pulls import (
-    ask,
-    containerd_behind,
-    expect_only_waggle_fetched,
-    log_lines,
-    mock_with_image,
-    new_image,
-    resolved,
-    upstream_findings,
-    write_file,
-)
-from harness.mock_registry import ODDITIES, Authority, MockRegistry, error
-from harness.namespace import DNS_ADDRESS, LyingDns, enter_private_network
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.mocks.mock_pulls import (ask, containerd_behind, expect_only_waggle_fetched, log_lines, mock_with_image, new_image,
+                                      resolved, upstream_findings, write_file)
+from harness.mocks.mock_registry import ODDITIES, Authority, MockRegistry, error
+from harness.network.namespace import DNS_ADDRESS, LyingDns, enter_private_network
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 
 def expect_reported_once(node, cause, level):

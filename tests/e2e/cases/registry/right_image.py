@@ -6,13 +6,13 @@ import subprocess
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull, http_request
-from harness.cluster import program
-from harness.mock_pulls import ask, containerd_behind, log_lines, mock_with_image, new_image, resolved
-from harness.mock_registry import ODDITIES, BasicAuth, MockRegistry, Response, TokenAuth, basic, error, redirect
-from harness.needs import needs_preload
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get, http_pull, http_request
+from harness.mocks.mock_pulls import ask, containerd_behind, log_lines, mock_with_image, new_image, resolved
+from harness.mocks.mock_registry import ODDITIES, BasicAuth, MockRegistry, Response, TokenAuth, basic, error, redirect
+from harness.nodes.cluster import program
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_preload
+from harness.runner.process import wait_for
 
 CHALLENGE = {"ops": {"expose": "all"}, "mirror": {"access": "challenge"}}
 

@@ -7,18 +7,18 @@ import pathlib
 import subprocess
 import tarfile
 
-from harness.cases import Skip, expect, expect_equal, long_case
-from harness.cluster import ROOT
-from harness.image import MIB
-from harness.mock_registry import MockRegistry
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import ROOT
 from harness.origins.content import expect_at_most
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, expect, expect_equal, long_case
 
 STARGZ = os.path.join(ROOT, ".deps", "stargz", "stargz")
 
 
 def stargz(*arguments):
     if not os.access(STARGZ, os.X_OK):
-        raise Skip("run dev.d/stargz.sh")
+        raise Skip("run dev.d/tools/stargz.sh")
     done = subprocess.run([STARGZ, *arguments], capture_output=True, text=True, timeout=120)
     expect(done.returncode == 0, f"stargz {' '.join(arguments)}: {done.stderr}")
     return done.stdout

@@ -4,15 +4,15 @@ import concurrent.futures
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MIB
-from harness.mock_registry import Response
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import Response
+from harness.mocks.store import allow
 from harness.operations.commands import run
 from harness.origins.content import expect_at_most
+from harness.origins.image import MIB
 from harness.origins.streamed import BLOCK, STYLES, StreamedImage, block_bytes
-from harness.process import wait_for
-from harness.store import allow
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 SMALL_CACHE = {"cache": {"max_bytes": "16MiB"}}
 

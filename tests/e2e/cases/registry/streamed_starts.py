@@ -3,13 +3,13 @@
 import json
 import re
 
-from harness import overlaybd
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MIB
-from harness.mock_registry import BasicAuth, TokenAuth, basic
+from harness.clients import overlaybd
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import BasicAuth, TokenAuth, basic
 from harness.origins.content import expect_at_most
+from harness.origins.image import MIB
 from harness.origins.streamed import BLOCK, STYLES, StreamedImage, block_bytes, outlast_url_check
+from harness.runner.cases import case, expect, expect_equal
 
 SMALL_CACHE = {"cache": {"max_bytes": "16MiB"}}
 NOT_PREFETCHED = {

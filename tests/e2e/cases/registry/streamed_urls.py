@@ -4,14 +4,14 @@ import os
 
 from harness.access.routes import receive, send
 from harness.access.tenants import in_parallel, socket_api
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.cluster import merged
-from harness.image import MIB
-from harness.mock_registry import BasicAuth, Response, basic, redirect
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import BasicAuth, Response, basic, redirect
+from harness.mocks.store import allow, blobs_url
+from harness.nodes.cluster import merged
+from harness.origins.image import MIB
 from harness.origins.streamed import STYLES, StreamedImage, outlast_url_check
-from harness.process import wait_for
-from harness.store import allow, blobs_url
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 OUTAGES = {
     "answers 503": lambda server: server.filters.append(lambda *_: Response(503)),

@@ -10,11 +10,11 @@ import os
 import platform
 import shutil
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import CONFIG_TYPE, INDEX_TYPE, LAYER_TYPE, MANIFEST_TYPE, MIB
-from harness.mock_registry import MockRegistry, Response, digest_of
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import MockRegistry, Response, digest_of
+from harness.origins.image import CONFIG_TYPE, INDEX_TYPE, LAYER_TYPE, MANIFEST_TYPE, MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 REPO = "team/app"
 DOCKER = "application/vnd.docker.distribution.manifest."

@@ -3,10 +3,10 @@
 import json
 import os
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 NS = f"?ns={HOST}"
 

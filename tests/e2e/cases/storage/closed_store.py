@@ -6,13 +6,13 @@ import subprocess
 
 from cases.volumes.mount import start_with_model
 from cases.volumes.mount_places import View
-from harness.cases import case, expect_equal
-from harness.clients import HOST, http_get
-from harness.cluster import ROOT, program
+from harness.clients.basic import HOST, http_get
+from harness.nodes.cluster import ROOT, program
 from harness.operations.commands import cached
 from harness.operations.doctor import doctor, expect_diagnosis
 from harness.operations.trees import write_tree
-from harness.process import wait_for
+from harness.runner.cases import case, expect_equal
+from harness.runner.process import wait_for
 
 VARIABLE = "WAGGLE_CACHE_CONTAINERD_CONTENT_STORE"
 

@@ -6,10 +6,10 @@ import os
 import shutil
 import urllib.request
 
-from harness.cases import case, expect, expect_equal, long_case
-from harness.clients import HOST, Containerd, http_get, http_pull
-from harness.image import MIB
-from harness.process import wait_for
+from harness.clients.basic import HOST, Containerd, http_get, http_pull
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal, long_case
+from harness.runner.process import wait_for
 
 
 SIZE = int(os.environ.get("WAGGLE_CONTAINERD_MIB", "6")) * MIB

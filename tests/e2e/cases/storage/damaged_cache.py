@@ -7,11 +7,11 @@ import os
 import shutil
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.image import MANIFEST_TYPE, MIB
-from harness.mock_registry import MockRegistry
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get
+from harness.mocks.mock_registry import MockRegistry
+from harness.origins.image import MANIFEST_TYPE, MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 REPO = "team/app"
 

@@ -7,12 +7,12 @@ import random
 import subprocess
 import threading
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull
-from harness.cluster import program
-from harness.image import MIB
-from harness.needs import needs_mounts
-from harness.process import wait_for
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.nodes.cluster import program
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
 
 KILLS = int(os.environ.get("WAGGLE_KILLS", "40"))
 QUOTA = 20 * MIB

@@ -8,16 +8,16 @@ import pathlib
 import subprocess
 import urllib.request
 
-from harness.all_ports import AllPorts, complete_bytes
-from harness.cases import Skip, case, expect, expect_copies, expect_equal
-from harness.cluster import ROOT
-from harness.image import MIB
-from harness.mock_pulls import containerd_behind, new_image
-from harness.needs import needs_mounts
-from harness.objects import BACKED, LOCAL, Store, idle_nodes, s3, wait_same_index
+from harness.mocks.mock_pulls import containerd_behind, new_image
+from harness.nodes.all_ports import AllPorts, complete_bytes
+from harness.nodes.cluster import ROOT
+from harness.nodes.sick_disk import SickDisk, disk_state, wait_state
 from harness.operations.doctor import doctor, expect_diagnosis
-from harness.process import wait_for
-from harness.sick_disk import SickDisk, disk_state, wait_state
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_copies, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, Store, idle_nodes, s3, wait_same_index
 
 # The fault, the state that it means, and the doctor's check, level and words.
 FAULTS = {

@@ -9,12 +9,12 @@ import os
 import random
 import threading
 
-from harness.all_ports import AllPorts
-from harness.cases import case, expect, expect_equal
-from harness.image import MIB
-from harness.objects import BACKED, IS_SOAK, LOCAL, s3
-from harness.process import wait_for
-from harness.sick_disk import wait_state
+from harness.nodes.all_ports import AllPorts
+from harness.nodes.sick_disk import wait_state
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, IS_SOAK, LOCAL, s3
 
 STATES = {"frozen": "hung", "hanging": "hung", "filled": "full", "crowded": "full", "read_only": "read-only"}
 SIZES = (300, 20_000, 700_000, 3 * MIB, 9 * MIB)

@@ -3,16 +3,16 @@
 import os
 
 from harness.buckets import replicas
-from harness.cases import case, expect, expect_equal
-from harness.clients import http_get
-from harness.hub_clients import expect_snapshot, file_url, model_files
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry
-from harness.objects import idle_nodes
+from harness.clients.basic import http_get
+from harness.clients.hub_clients import expect_snapshot, file_url, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.sync_gate import SyncGate
 from harness.operations.commands import cached, run
-from harness.process import wait_for
-from harness.sync_gate import SyncGate
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import idle_nodes
 
 
 def start_gated(cluster):

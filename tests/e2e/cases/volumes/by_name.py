@@ -4,16 +4,16 @@ import os
 import re
 import signal
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get, http_pull
-from harness.hub_clients import expect_snapshot, file_url, model_files
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.basic import HOST, http_get, http_pull
+from harness.clients.hub_clients import expect_snapshot, file_url, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry
 from harness.operations.commands import cached, restart, run, run_json, start_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, s3
+from harness.servers.objects import start_nodes as start_object_nodes
 
 MODEL, IMAGE = "hf:org/model", f"{HOST}/team/app:v1"
 

@@ -6,19 +6,19 @@ import os
 import pathlib
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.clients import HOST
-from harness.cluster import ROOT
-from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.image import INDEX_TYPE, MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry, Response, TokenAuth, basic, error
-from harness.needs import needs_mounts
-from harness.objects import BACKED, STORE_KEYS, Store
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.basic import HOST
+from harness.clients.hub_clients import hashes_in, hashes_of, model_files
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry, Response, TokenAuth, basic, error
+from harness.nodes.cluster import ROOT
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.operations.csi_client import ALREADY_EXISTS, FAILED_PRECONDITION, INVALID_ARGUMENT, OK, UNAVAILABLE, CsiDriver, field
+from harness.origins.image import INDEX_TYPE, MIB
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.servers.objects import BACKED, STORE_KEYS, Store
+from harness.servers.objects import start_nodes as start_object_nodes
 
 from .mount import expect_read_only
 

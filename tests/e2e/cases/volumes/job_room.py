@@ -5,16 +5,16 @@ import pathlib
 import socket
 
 from harness.buckets.machine_faults import SmallDisk
-from harness.cases import case, expect, expect_equal
-from harness.cluster import merged
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store, start_nodes
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import merged
 from harness.operations.commands import cached, finish, run, start
 from harness.operations.job_sources import JobSource
 from harness.operations.trees import write_tree
-from harness.process import file_sizes, wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import file_sizes, wait_for
+from harness.servers.objects import BACKED, Store, start_nodes
 
 
 def start_source(context, kind, config, holder_count=1):

@@ -6,13 +6,13 @@ import pathlib
 import signal
 
 from harness.buckets.machine_faults import SmallDisk
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST
-from harness.image import MIB
-from harness.needs import needs_mounts
+from harness.clients.basic import HOST
 from harness.operations.commands import cached, finish, run, start
 from harness.operations.job_sources import COPYING_VERBS, KEEPING_VERBS, SOURCES, JobSource
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
 
 from ..publications.publish_damage import decay
 from .mount import sha256s

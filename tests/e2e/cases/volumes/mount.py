@@ -9,20 +9,20 @@ import shutil
 import signal
 import subprocess
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.cluster import merged
-from harness.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.basic import HOST, http_get
+from harness.clients.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import merged
 from harness.operations.artifacts import MODELPACK, ORAS, make_artifact
 from harness.operations.commands import cached, hashes, restart, run, run_json, start_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store
+from harness.servers.objects import start_nodes as start_object_nodes
 
 MODEL = "hf:org/model"
 WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")

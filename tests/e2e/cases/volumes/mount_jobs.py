@@ -6,17 +6,17 @@ import shutil
 import signal
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
-from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.hub_clients import hashes_in, hashes_of, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
 from harness.operations.commands import cached, finish, hashes, restart, run, run_json, start, start_nodes
 from harness.operations.csi_client import NOT_FOUND, OK, UNAVAILABLE, CsiDriver
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store
+from harness.servers.objects import start_nodes as start_object_nodes
 
 from .mount import MODEL, blob_path, mounts, sha256s, start_with_model
 
@@ -161,7 +161,7 @@ def _(context):
 @case("a volume is unpublished on a kernel without statx")
 def _(context):
     if not shutil.which("strace"):
-        raise Skip("run dev.d/setup.sh trace")
+        raise Skip("run dev.d/build/setup.sh trace")
     _, _, (node,) = start_with_model(context)
     driver = CsiDriver(context.scratch, node, ("strace", "-f", "-e", "trace=statx", "-e", "inject=statx:error=ENOSYS"))
     target = f"{context.scratch.dir('pod')}/mount"

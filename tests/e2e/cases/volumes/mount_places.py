@@ -6,12 +6,12 @@ import shutil
 import subprocess
 
 from cases.publications.publish_users import start_with_users
-from harness.cases import case, expect, expect_equal
-from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.needs import needs_no_leak_check
+from harness.clients.hub_clients import hashes_in, hashes_of, model_files
 from harness.operations.commands import finish, restart, run, run_json, start
 from harness.operations.hanging_fuse import HangingFuse
-from harness.process import wait_for
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_no_leak_check
+from harness.runner.process import wait_for
 
 from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, mounts, start_with_model
 from .mount_jobs import jobs, volumes

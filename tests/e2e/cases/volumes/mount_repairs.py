@@ -3,16 +3,16 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.image import MIB
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
+from harness.clients.hub_clients import hashes_in, hashes_of, model_files
+from harness.nodes.cluster import program
 from harness.operations.commands import cached, restart, run
 from harness.operations.csi_client import OK, CsiDriver
 from harness.operations.job_sources import JobSource
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index
 
 from ..publications.publish_damage import decay, flip_bit
 from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, blob_path, mounts, sha256s, start_with_model

@@ -6,14 +6,14 @@ import subprocess
 import uuid
 
 from cases.publications.publish_users import NAME, start_with_users
-from harness.cases import case, expect, expect_equal
-from harness.cluster import program
-from harness.image import MIB
+from harness.nodes.cluster import program
 from harness.operations.commands import run, run_json
 from harness.operations.doctor import doctor, expect_diagnosis
 from harness.operations.hanging_fuse import HangingFuse
 from harness.operations.trees import write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import wait_for
 
 from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, mounts, start_with_model
 from .mount_places import View

@@ -3,21 +3,21 @@
 import os
 import random
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST
-from harness.cluster import merged
-from harness.hub_clients import IS_SOAK, hashes_in
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.basic import HOST
+from harness.clients.hub_clients import IS_SOAK, hashes_in
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import merged
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import cached, finish, hashes, restart, run, run_json, start
 from harness.operations.trees import write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store
+from harness.servers.objects import start_nodes as start_object_nodes
 
 from .mount import MODEL, mounts, sha256s
 from .mount_jobs import jobs, volumes

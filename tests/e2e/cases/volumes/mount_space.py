@@ -3,18 +3,18 @@
 import os
 import pathlib
 
-from harness.cases import case, expect, expect_equal
-from harness.cluster import merged
-from harness.hub_clients import hashes_in, hashes_of, in_background, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store, s3
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.hub_clients import hashes_in, hashes_of, in_background, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import merged
 from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.operations.csi_client import OK, CsiDriver
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store, s3
+from harness.servers.objects import start_nodes as start_object_nodes
 
 from .mount import MODEL, sha256s, start_with_model
 

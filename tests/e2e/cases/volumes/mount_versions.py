@@ -6,19 +6,19 @@ import pathlib
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_get
-from harness.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub, Response
-from harness.mock_registry import MockRegistry
-from harness.needs import needs_mounts
-from harness.objects import BACKED, Store
-from harness.objects import start_nodes as start_object_nodes
+from harness.clients.basic import HOST, http_get
+from harness.clients.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub, Response
+from harness.mocks.mock_registry import MockRegistry
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import finish, restart, run, run_json, start, start_nodes
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import case, expect, expect_equal
+from harness.runner.needs import needs_mounts
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, Store
+from harness.servers.objects import start_nodes as start_object_nodes
 
 from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, expect_read_only, mounts, sha256s, start_with_model
 

@@ -6,16 +6,16 @@ import pathlib
 import shutil
 import signal
 
-from harness.cases import Skip, case, expect_equal
-from harness.cluster import merged
-from harness.hub_content import Lfs
-from harness.image import MIB
-from harness.mock_hub import MockHub
-from harness.needs import needs_no_leak_check
-from harness.objects import BACKED, LOCAL, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3
+from harness.mocks.hub_content import Lfs
+from harness.mocks.mock_hub import MockHub
+from harness.nodes.cluster import merged
 from harness.operations.commands import start
 from harness.operations.trees import write_tree
-from harness.process import wait_for
+from harness.origins.image import MIB
+from harness.runner.cases import Skip, case, expect_equal
+from harness.runner.needs import needs_no_leak_check
+from harness.runner.process import wait_for
+from harness.servers.objects import BACKED, LOCAL, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3
 
 from .mount import MODEL
 from .mount_jobs import jobs
@@ -30,7 +30,7 @@ def wait_for_bytes(node, job_count):
 @case("waggled exits with 0 during warm --from")
 def _(context):
     if not shutil.which("strace"):
-        raise Skip("run dev.d/setup.sh trace")
+        raise Skip("run dev.d/build/setup.sh trace")
     needs_no_leak_check()
     hub, weights = MockHub(context.scratch), os.urandom(64 * MIB)
     hub.add("org/model", {"weights": Lfs(weights)})

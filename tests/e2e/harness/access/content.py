@@ -6,9 +6,9 @@ import hashlib
 import json
 import os
 
-from ..clients import HOST
-from ..hub_content import Lfs, git_sha1
-from ..objects import BACKED, LOCAL
+from ..clients.basic import HOST
+from ..mocks.hub_content import Lfs, git_sha1
+from ..servers.objects import BACKED, LOCAL
 from .origins import MANIFEST_TYPE, OWNER, readers_of, secret_of
 
 SIZE = 77_773  # above the 64 KiB that wait for the proof, and above any port number in an error message

@@ -5,9 +5,10 @@ import hashlib
 import os
 import subprocess
 
-from ..clients import http_request
-from ..objects import BACKED, LOCAL, NODE_KEYS, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3, tool, write_private
-from ..s3_client import Keys, path_of, texts
+from ..clients.basic import http_request
+from ..clients.s3_client import Keys, path_of, texts
+from ..servers.objects import (BACKED, LOCAL, NODE_KEYS, OBJECTS_PORT, Store, create_local_bucket, idle_nodes, s3, tool,
+                               write_private)
 
 BUCKETS = (BACKED, LOCAL)
 READ, WRITE = "read", "write"

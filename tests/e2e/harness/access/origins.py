@@ -5,10 +5,10 @@ import os
 import re
 import threading
 
-from .. import mock_hub
-from ..clients import HOST
-from ..mock_registry import MockRegistry, Response, basic, error, ranged, redirect
-from ..objects import BACKED, write_private
+from ..clients.basic import HOST
+from ..mocks import mock_hub
+from ..mocks.mock_registry import MockRegistry, Response, basic, error, ranged, redirect
+from ..servers.objects import BACKED, write_private
 
 ANONYMOUS = "anonymous"
 OWNER = "owner"  # brings the content in

@@ -6,12 +6,12 @@ import http.client
 import re
 import urllib.parse
 
-from ..clients import HOST, Answer
-from ..hub_clients import bearer
-from ..hub_content import Lfs
-from ..objects import OBJECTS_PORT
-from ..s3_client import Keys, S3Client
-from ..xet_client import json_of, terms_of, token_url
+from ..clients.basic import HOST, Answer
+from ..clients.hub_clients import bearer
+from ..clients.s3_client import Keys, S3Client
+from ..clients.xet_client import json_of, terms_of, token_url
+from ..mocks.hub_content import Lfs
+from ..servers.objects import OBJECTS_PORT
 from .content import PROTOCOL_OF
 from .origins import ANONYMOUS, FALSE_CLAIMS, FORGER, OWNER, secret_of
 

@@ -13,10 +13,10 @@ import http.client
 import json
 import socket
 
-from ..cases import expect, expect_equal
-from ..cluster import Node, merged
-from ..objects import LOCAL, idle_nodes
-from ..process import wait_for
+from ..nodes.cluster import Node, merged
+from ..runner.cases import expect, expect_equal
+from ..runner.process import wait_for
+from ..servers.objects import LOCAL, idle_nodes
 from . import routes
 from .content import PROTOCOLS, Blob
 from .origins import OWNER, STRANGER, Origins

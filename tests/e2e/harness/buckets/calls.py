@@ -11,7 +11,7 @@ import re
 import zlib
 from xml.etree import ElementTree
 
-from ..s3_client import quote, texts
+from ..clients.s3_client import quote, texts
 
 KEYS = ("a", "dir/b", "dir/c d+ü", "e")
 PART_BYTES = 5 * 1024 * 1024

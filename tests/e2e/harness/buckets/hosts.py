@@ -3,10 +3,10 @@
 import os
 import subprocess
 
-from ..cases import expect_equal
-from ..needs import needs_mounts
-from ..objects import NODE_KEYS, write_private
-from ..s3_client import quote
+from ..clients.s3_client import quote
+from ..runner.cases import expect_equal
+from ..runner.needs import needs_mounts
+from ..servers.objects import NODE_KEYS, write_private
 
 
 def use_hosts(scratch, hosts):

@@ -5,11 +5,11 @@ import http.client
 import random
 import threading
 
-from ..cases import expect
-from ..image import MIB
-from ..objects import LOCAL
-from ..process import wait_for
-from ..s3_client import path_of
+from ..clients.s3_client import path_of
+from ..origins.image import MIB
+from ..runner.cases import expect
+from ..runner.process import wait_for
+from ..servers.objects import LOCAL
 from .replicas import TIMEOUT, Upload, client, succeeded
 
 WRITERS, KEYS_PER_WRITER = 2, 8

@@ -6,10 +6,10 @@ import mmap
 import os
 import subprocess
 
-from ..cases import Skip
-from ..cluster import ROOT, program
-from ..image import MIB
-from ..needs import needs_mounts, needs_preload
+from ..nodes.cluster import ROOT, program
+from ..origins.image import MIB
+from ..runner.cases import Skip
+from ..runner.needs import needs_mounts, needs_preload
 from .replicas import data_dir
 
 DAY = 86_400

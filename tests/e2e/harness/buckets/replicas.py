@@ -15,12 +15,12 @@ import os
 import shutil
 import subprocess
 
-from .. import process
-from ..cases import expect, expect_equal
-from ..cluster import program
-from ..objects import LOCAL, idle_nodes, s3
-from ..process import wait_for
-from ..s3_client import path_of, texts
+from ..clients.s3_client import path_of, texts
+from ..nodes.cluster import program
+from ..runner import process
+from ..runner.cases import expect, expect_equal
+from ..runner.process import wait_for
+from ..servers.objects import LOCAL, idle_nodes, s3
 
 CHUNK_BYTES = 256 * 1024  # of a blob from 1 MiB to 64 MiB
 TIMEOUT = 40  # seconds for anything that the cluster does by itself

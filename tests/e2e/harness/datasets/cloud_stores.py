@@ -16,11 +16,11 @@ import time
 import urllib.parse
 from xml.sax.saxutils import escape
 
-from .. import process
-from ..cases import Skip, expect_equal
-from ..cluster import ROOT
-from ..mock_registry import Authority, MockRegistry, Response, ranged
-from ..objects import BACKED, write_private
+from ..mocks.mock_registry import Authority, MockRegistry, Response, ranged
+from ..nodes.cluster import ROOT
+from ..runner import process
+from ..runner.cases import Skip, expect_equal
+from ..servers.objects import BACKED, write_private
 from .mock_aws import s3_error
 
 SECRET = "a secret+of/the&client"
@@ -174,7 +174,7 @@ class Azurite(CloudStore):
     def __init__(self, scratch):
         home = os.path.join(ROOT, ".deps", "conda", "azurite")
         if not os.path.exists(f"{home}/ready"):
-            raise Skip("run dev.d/azurite.sh")
+            raise Skip("run dev.d/tools/azurite.sh")
         super().__init__(scratch)
         self.config = {"provider": "azure", "endpoint": f"{self.endpoint}/{self.account}"}
         host = f"{process.private_net()}.250"

@@ -3,10 +3,10 @@
 import os
 import pathlib
 
-from ..cases import expect, expect_equal
-from ..image import MIB
-from ..objects import BACKED, STORE_KEYS, start_nodes, write_private
-from ..s3_client import path_of
+from ..clients.s3_client import path_of
+from ..origins.image import MIB
+from ..runner.cases import expect, expect_equal
+from ..servers.objects import BACKED, STORE_KEYS, start_nodes, write_private
 
 KIB = 1024
 SMALL_BYTES = 16 * KIB

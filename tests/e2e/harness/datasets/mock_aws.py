@@ -4,8 +4,8 @@ import base64
 import hashlib
 import re
 
-from ..mock_registry import MockRegistry, Response, ranged
-from ..objects import BACKED, start_nodes
+from ..mocks.mock_registry import MockRegistry, Response, ranged
+from ..servers.objects import BACKED, start_nodes
 from .meter import credentials_file
 
 OWNER = "111122223333"

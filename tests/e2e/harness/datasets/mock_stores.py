@@ -7,9 +7,9 @@ import subprocess
 import time
 import urllib.parse
 
-from ..cases import expect_equal
-from ..mock_registry import Response
-from ..objects import BACKED, NODE_KEYS, s3, tool
+from ..mocks.mock_registry import Response
+from ..runner.cases import expect_equal
+from ..servers.objects import BACKED, NODE_KEYS, s3, tool
 from .mock_aws import MockAws, s3_error
 
 

@@ -5,8 +5,8 @@ import functools
 import re
 import time
 
-from ..cases import expect, expect_equal
-from ..objects import BACKED, OBJECTS_PORT
+from ..runner.cases import expect, expect_equal
+from ..servers.objects import BACKED, OBJECTS_PORT
 
 PROBE_PAUSES = (0, 0.1, 0.2, 0.5, 1, 2, 4, 8)  # seconds
 

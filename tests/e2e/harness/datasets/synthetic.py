@@ -19,10 +19,10 @@ import re
 import sys
 import urllib.parse
 
-from .. import process
-from ..clients import http_get
-from ..cluster import ROOT
-from ..objects import BACKED
+from ..clients.basic import http_get
+from ..nodes.cluster import ROOT
+from ..runner import process
+from ..servers.objects import BACKED
 from .meter import credentials_file
 
 OFFSETS = 1 << 20

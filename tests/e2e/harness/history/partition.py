@@ -2,9 +2,9 @@
 
 import contextlib
 
-from ..cluster import GOSSIP_PORT
-from ..namespace import enter_private_network
-from ..process import wait_for
+from ..network.namespace import enter_private_network
+from ..nodes.cluster import GOSSIP_PORT
+from ..runner.process import wait_for
 from ..shaping import run
 from .testbed import DEADLINE, Testbed
 

@@ -10,9 +10,9 @@ import http.client
 import itertools
 import time
 
-from ..cases import expect, expect_equal
-from ..image import MIB
-from ..s3_client import error_code, path_of, texts
+from ..clients.s3_client import error_code, path_of, texts
+from ..origins.image import MIB
+from ..runner.cases import expect, expect_equal
 from .testbed import LOSE_RESPONSE
 
 WORD_BYTES = 4

@@ -9,8 +9,8 @@ import threading
 import time
 
 from ..datasets.meter import Meter
-from ..objects import BACKED, Relay, Store, idle_nodes, minio_address, s3
-from ..process import stop_daemons, wait_for
+from ..runner.process import stop_daemons, wait_for
+from ..servers.objects import BACKED, Relay, Store, idle_nodes, minio_address, s3
 
 IS_CONTROL = "WAGGLE_CONSISTENCY_CONTROL" in os.environ
 LOSE_RESPONSE = "x-amz-meta-lose-response"

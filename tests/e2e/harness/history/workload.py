@@ -6,7 +6,7 @@ import random
 import threading
 
 from ..datasets.meter import KIB
-from ..image import MIB
+from ..origins.image import MIB
 
 SMALL, MEDIUM, LARGE = 2 * KIB, 300 * KIB, 8 * MIB + 300 * KIB  # a record, one segment, two segments
 # {key: the sizes of its versions}

@@ -1,6 +1,6 @@
 """Writers take turns at adding 1 to a chunk of a zarr array: `zarr_turns.py BUCKET UPDATES ACCESS SECRET ENDPOINT...`.
 
-It prints the value that the last writer reads in the end. It needs the Python of dev.d/s3_tools.sh."""
+It prints the value that the last writer reads in the end. It needs the Python of dev.d/tools/s3_tools.sh."""
 
 import os
 import sys

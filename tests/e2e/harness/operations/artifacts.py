@@ -4,7 +4,7 @@ import hashlib
 import json
 import os
 
-from ..image import MANIFEST_TYPE, Blob, Image
+from ..origins.image import MANIFEST_TYPE, Blob, Image
 
 # (annotation with the file's path, media type of the layer)
 ORAS = ("org.opencontainers.image.title", "application/vnd.oci.image.layer.v1.tar")

@@ -11,8 +11,8 @@ import json
 import os
 import shutil
 
-from ..cases import Skip
-from ..process import wait_for
+from ..runner.cases import Skip
+from ..runner.process import wait_for
 
 _FLAGS = ["--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
           "--disable-background-networking", "--disable-component-update", "--disable-extensions", "--no-proxy-server",
@@ -37,7 +37,7 @@ class Browser:
         rules = "".join(f"MAP {name} {address}, " for name, address in (hosts or {}).items())
         program = shutil.which("chromium") or shutil.which("chromium-browser")
         if not program:
-            raise Skip("run dev.d/web_tools.sh")
+            raise Skip("run dev.d/tools/web_tools.sh")
         self.problems = []  # uncaught exceptions, and errors and warnings of the console
         self._last_id, self._session, self._unread = 0, None, b""
         (their_input, self._output), (self._input, their_output) = _pipe(), _pipe()

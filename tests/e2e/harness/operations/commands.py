@@ -3,10 +3,10 @@
 import json
 import subprocess
 
-from ..cases import expect_equal
-from ..cluster import merged, program
-from ..lan import unix_get
-from ..process import program_environment, stop_daemons, wait_for
+from ..network.lan import unix_get
+from ..nodes.cluster import merged, program
+from ..runner.cases import expect_equal
+from ..runner.process import program_environment, stop_daemons, wait_for
 
 
 def environment(node, token=""):

@@ -7,9 +7,9 @@ import subprocess
 import threading
 import urllib.parse
 
-from ..cases import Skip
-from ..cluster import program
-from ..process import wait_for
+from ..nodes.cluster import program
+from ..runner.cases import Skip
+from ..runner.process import wait_for
 
 OK, INVALID_ARGUMENT, NOT_FOUND, ALREADY_EXISTS, FAILED_PRECONDITION, UNAVAILABLE = 0, 3, 5, 6, 9, 14
 

@@ -5,9 +5,9 @@ import json
 import os
 import subprocess
 
-from ..cases import expect, expect_equal
-from ..cluster import program
-from ..process import clean_environment
+from ..nodes.cluster import program
+from ..runner.cases import expect, expect_equal
+from ..runner.process import clean_environment
 
 
 def containerd_files(context, mirror, hosts=None, config=True):

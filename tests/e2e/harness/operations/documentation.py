@@ -4,8 +4,8 @@ import dataclasses
 import pathlib
 import re
 
-from ..cases import CASES
-from ..cluster import ROOT
+from ..nodes.cluster import ROOT
+from ..runner.cases import CASES
 
 TREE = pathlib.Path(ROOT)
 _SHELL_LANGUAGES = ("", "sh", "bash", "shell", "console")

@@ -5,9 +5,9 @@ import pathlib
 import shlex
 import shutil
 
-from .. import process
-from ..cases import expect_equal
-from ..cluster import ROOT, program
+from ..nodes.cluster import ROOT, program
+from ..runner import process
+from ..runner.cases import expect_equal
 
 # Runs in a mount namespace of its own, so no mount is visible outside or outlives the command.
 _ENTER = """

@@ -9,7 +9,7 @@ import stat
 import struct
 import threading
 
-from ..cases import Skip
+from ..runner.cases import Skip
 
 LOOKUP, GETATTR, READLINK, SYMLINK, MKDIR, UNLINK, RMDIR, INIT, OPENDIR, READDIR = 1, 3, 5, 6, 9, 10, 11, 26, 27, 28
 WITHOUT_ANSWER = (2, 36, 42)  # FORGET, INTERRUPT, BATCH_FORGET

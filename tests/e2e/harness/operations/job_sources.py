@@ -5,12 +5,12 @@ import itertools
 import os
 import pathlib
 
-from ..clients import HOST
-from ..cluster import merged
-from ..hub_content import Lfs
-from ..mock_hub import MockHub
-from ..mock_registry import MockRegistry
-from ..objects import BACKED, Store
+from ..clients.basic import HOST
+from ..mocks.hub_content import Lfs
+from ..mocks.mock_hub import MockHub
+from ..mocks.mock_registry import MockRegistry
+from ..nodes.cluster import merged
+from ..servers.objects import BACKED, Store
 from .artifacts import make_artifact
 from .commands import run
 from .trees import write_tree

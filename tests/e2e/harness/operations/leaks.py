@@ -9,9 +9,9 @@ import re
 import socket
 import urllib.parse
 
-from ..cases import expect
-from ..clients import http_get
-from ..cluster import ROOT
+from ..clients.basic import http_get
+from ..nodes.cluster import ROOT
+from ..runner.cases import expect
 
 
 def encodings(secret):

@@ -8,10 +8,10 @@ import shutil
 import subprocess
 import urllib.parse
 
-from .. import process
-from ..cases import Skip, expect_equal
-from ..chart import CHART
-from ..clients import http_get
+from ..clients.basic import http_get
+from ..deployment.chart import CHART
+from ..runner import process
+from ..runner.cases import Skip, expect_equal
 
 DASHBOARD = pathlib.Path(CHART, "files", "grafana-dashboard.json")
 ALERTS = pathlib.Path(CHART, "files", "prometheus-alerts.yaml")
@@ -19,7 +19,7 @@ ALERTS = pathlib.Path(CHART, "files", "prometheus-alerts.yaml")
 
 def _program(name):
     if not shutil.which(name):
-        raise Skip("run dev.d/setup.sh rules")
+        raise Skip("run dev.d/build/setup.sh rules")
     return name
 
 

@@ -5,8 +5,8 @@ import shlex
 import shutil
 import subprocess
 
-from ..cases import Skip
-from ..process import Scratch, Timeout, wait_for
+from ..runner.cases import Skip
+from ..runner.process import Scratch, Timeout, wait_for
 
 PROMPT = "ready>"
 

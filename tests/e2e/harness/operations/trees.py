@@ -9,9 +9,9 @@ import random
 import shutil
 import subprocess
 
-from ..cases import expect_equal
-from ..cluster import program
-from ..needs import needs_programs, needs_root
+from ..nodes.cluster import program
+from ..runner.cases import expect_equal
+from ..runner.needs import needs_programs, needs_root
 
 
 def write_tree(root, files):

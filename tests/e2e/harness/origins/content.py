@@ -2,11 +2,11 @@
 
 import os
 
-from ..cases import expect, expect_equal
-from ..clients import http_get
-from ..hub_clients import file_url
-from ..hub_content import Lfs
-from ..process import wait_for
+from ..clients.basic import http_get
+from ..clients.hub_clients import file_url
+from ..mocks.hub_content import Lfs
+from ..runner.cases import expect, expect_equal
+from ..runner.process import wait_for
 
 
 class _Content:

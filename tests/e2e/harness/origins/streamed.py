@@ -4,14 +4,14 @@ import itertools
 import pathlib
 import time
 
-from .. import overlaybd
-from ..cases import expect, expect_equal
-from ..clients import HOST, http_get
-from ..cluster import merged
-from ..mock_pulls import mock_with_image
-from ..mock_registry import MockRegistry, Response, ranged, redirect
-from ..process import wait_for
-from ..store import allow, blobs_url
+from ..clients import overlaybd
+from ..clients.basic import HOST, http_get
+from ..mocks.mock_pulls import mock_with_image
+from ..mocks.mock_registry import MockRegistry, Response, ranged, redirect
+from ..mocks.store import allow, blobs_url
+from ..nodes.cluster import merged
+from ..runner.cases import expect, expect_equal
+from ..runner.process import wait_for
 
 BLOCK = 256 * 1024
 STYLES = {"a digest URL": {"has_digest": True}, "an ECR-style URL": {}}

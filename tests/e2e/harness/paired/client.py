@@ -9,7 +9,7 @@ import threading
 import time
 import urllib.parse
 
-from ..overlaybd import BlockCache
+from ..clients.overlaybd import BlockCache
 from .generator import KIB, Read
 from .origin import NAME
 

@@ -3,7 +3,7 @@
 import dataclasses
 import random
 
-from ..overlaybd import REFILL, start_reads
+from ..clients.overlaybd import REFILL, start_reads
 
 KIB, MIB = 1 << 10, 1 << 20
 PROTOCOLS = ("registry", "digest-url", "plain-url", "hub", "object")

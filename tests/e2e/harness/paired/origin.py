@@ -10,10 +10,10 @@ import socket
 import threading
 import time
 
-from .. import mock_hub
-from ..limiter import TokenBucket
-from ..namespace import LyingDns
-from ..overlaybd import ecr_target
+from ..clients.overlaybd import ecr_target
+from ..mocks import mock_hub
+from ..network.namespace import LyingDns
+from ..origins.limiter import TokenBucket
 from .generator import KIB, Traits
 
 NAME, BUCKET = "origin.test", "data"

@@ -9,12 +9,12 @@ import random
 import sys
 import time
 
-from ..activation import Activated
-from ..cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, Cluster, program
-from ..hub_content import Lfs
-from ..namespace import DNS_ADDRESS, enter_private_network
-from ..objects import OBJECTS_PORT
-from ..process import Scratch, end_in_order, private_net, wait_for
+from ..mocks.hub_content import Lfs
+from ..network.namespace import DNS_ADDRESS, enter_private_network
+from ..nodes.activation import Activated
+from ..nodes.cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, Cluster, program
+from ..runner.process import Scratch, end_in_order, private_net, wait_for
+from ..servers.objects import OBJECTS_PORT
 from .client import CLIENTS, Failure
 from .generator import Read, Traits, draw
 from .origin import BUCKET, NAME, Origin, SlowDns

@@ -5,9 +5,9 @@ import os
 import shutil
 import subprocess
 
-from ..cases import Skip, expect, expect_equal
-from ..clients import PullFailed, check_files
-from ..cluster import MIRROR_PORT, ROOT
+from ..clients.basic import PullFailed, check_files
+from ..nodes.cluster import MIRROR_PORT, ROOT
+from ..runner.cases import Skip, expect, expect_equal
 
 DEPS = os.path.join(ROOT, ".deps")
 
@@ -29,7 +29,7 @@ class Client:
 
     kind = program = None
     ways = (Way.MIRROR, Way.PREFIXED, Way.UNPREFIXED)
-    installer = "dev.d/pull_clients.sh"
+    installer = "dev.d/tools/pull_clients.sh"
 
     def __init__(self, world, way, mirror=f"http://127.0.0.1:{MIRROR_PORT}"):
         if not shutil.which(self.program):

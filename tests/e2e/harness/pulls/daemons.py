@@ -4,11 +4,12 @@ import json
 import os
 import pathlib
 
-from .. import clients, process
-from ..cases import Skip
-from ..clients import PullFailed, WrongContent, check_files
-from ..runtimes import Containerd2WithCri, ContainerdWithCri
-from ..site import waggle_json, write
+from ..clients import basic as clients
+from ..clients.basic import PullFailed, WrongContent, check_files
+from ..clients.runtimes import Containerd2WithCri, ContainerdWithCri
+from ..network.site import waggle_json, write
+from ..runner import process
+from ..runner.cases import Skip
 from .client import DEPS, Client, Way
 from .registries import PUBLIC
 from .tools import empty_docker_config
@@ -42,7 +43,7 @@ class Containerd(Client):
 
 
 class Containerd2(Containerd):
-    kind, program, installer = "containerd 2", Containerd2WithCri.containerd, "dev.d/containerd2.sh"
+    kind, program, installer = "containerd 2", Containerd2WithCri.containerd, "dev.d/tools/containerd2.sh"
     _runtime_class = Containerd2WithCri
 
 

@@ -6,10 +6,10 @@ import os
 import pathlib
 import re
 
-from ..clients import PullFailed, check_files
-from ..image import INDEX_TYPE, MANIFEST_TYPE
-from ..mock_registry import basic
-from ..site import write
+from ..clients.basic import PullFailed, check_files
+from ..mocks.mock_registry import basic
+from ..network.site import write
+from ..origins.image import INDEX_TYPE, MANIFEST_TYPE
 from .client import Client, Way
 
 _ACCEPT_INDEX = f"Accept: application/vnd.docker.distribution.manifest.list.v2+json, {INDEX_TYPE}"

@@ -10,8 +10,8 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from ..image import make_image
-from ..mock_registry import BasicAuth, Response, TokenAuth, basic, error, redirect
+from ..mocks.mock_registry import BasicAuth, Response, TokenAuth, basic, error, redirect
+from ..origins.image import make_image
 
 PUBLIC, PRIVATE = "team/public", "team/private"  # the same names everywhere, so a mix-up of registries gives a wrong image
 

@@ -3,9 +3,9 @@
 import os
 import subprocess
 
-from ..cases import expect_equal
-from ..cluster import program
-from ..site import write
+from ..network.site import write
+from ..nodes.cluster import program
+from ..runner.cases import expect_equal
 from .client import DEPS, Client, Way
 
 

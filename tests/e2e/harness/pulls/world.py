@@ -3,11 +3,11 @@
 import functools
 import os
 
-from .. import process
-from ..cases import expect
-from ..cluster import CLOSED_PORT, MIRROR_PORT, Cluster, merged
-from ..mock_registry import Authority, MockRegistry
-from ..namespace import enter_private_network
+from ..mocks.mock_registry import Authority, MockRegistry
+from ..network.namespace import enter_private_network
+from ..nodes.cluster import CLOSED_PORT, MIRROR_PORT, Cluster, merged
+from ..runner import process
+from ..runner.cases import expect
 from .registries import BasicRegistry, ModelRegistry, TokenRegistry
 
 _HUB_NAMES = ("docker.io", "registry-1.docker.io", "index.docker.io")

@@ -2,7 +2,7 @@
 
 import os
 
-from ..process import Scratch
+from ..runner.process import Scratch
 from . import run
 
 

@@ -1,8 +1,8 @@
 """The rate of the transfer connections in a private network."""
 
-from ..cluster import GOSSIP_PORT
-from ..namespace import enter_private_network
-from ..process import Scratch
+from ..network.namespace import enter_private_network
+from ..nodes.cluster import GOSSIP_PORT
+from ..runner.process import Scratch
 from . import run
 
 _CLIENT_PORTS = range(40000, 40512)

@@ -1,0 +1,10 @@
+#!/bin/bash
+# Builds .deps/stargz/stargz from tests/e2e/tools/stargz, a reader of eStargz layers. stargz-snapshotter's packages come
+# from the Go module proxy, in the versions of go.mod. The first build takes a few minutes of CPU.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+export PATH=$PATH:/usr/local/go/bin
+if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+program=$PWD/.deps/stargz/stargz
+cd tests/e2e/tools/stargz
+CGO_ENABLED=0 go build -p 1 -buildvcs=false -o "$program" .

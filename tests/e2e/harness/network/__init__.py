@@ -1,0 +1,1 @@
+"""Private networks in namespaces of the test's own."""

@@ -1,0 +1,1 @@
+"""Declares cases and runs them: their names, needs, child processes and scratch directories."""

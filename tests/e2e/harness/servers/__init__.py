@@ -1,0 +1,1 @@
+"""Real servers on loopback: docker-registry, MinIO and nginx."""
