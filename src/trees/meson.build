@@ -1,0 +1,11 @@
+# Directories of files: their manifests, their writer and mount points.
+trees_sources = files(
+  'blob_files_driver.cpp',
+  'file_hasher_driver.cpp',
+  'mount_point_driver.cpp',
+  'mount_tables_driver.cpp',
+  'staged_file_driver.cpp',
+  'tree_manifest.cpp',
+  'tree_rights_driver.cpp',
+  'tree_writer_driver.cpp',
+)
