@@ -24,6 +24,8 @@ inline constexpr std::string_view utf8_byte_order_mark = "\xEF\xBB\xBF";
 std::string_view take_until(std::string_view& text, char separator);
 /// RFC 9110 section 5.6.2: may stand in a token.
 [[nodiscard]] bool is_token_char(char c);
+/// True for exactly `digits` lower-case hex digits.
+[[nodiscard]] bool is_lower_hex(std::string_view text, std::size_t digits);
 /// Decimal digits only, within 64 bits; false otherwise.
 [[nodiscard]] bool parse_decimal(std::string_view text, unsigned long long& value);
 /// `*` matches any text, `?` one character, the rest itself, case-insensitive. Cost O(text *

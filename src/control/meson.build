@@ -58,6 +58,7 @@ control_sources = files(
   'snapshots/mount_repairs_driver.cpp',
   'snapshots/mount_watch_driver.cpp',
   'snapshots/mounts_driver.cpp',
+  'snapshots/room_problem.cpp',
   'snapshots/snapshot.cpp',
   'snapshots/snapshots_driver.cpp',
   'snapshots/volume_files_driver.cpp',

@@ -8,14 +8,15 @@
 #include "http/auth/docker_config.hpp"
 #include "http/url.hpp"
 #include "naming/content_name.hpp"
+#include "trees/file_names.hpp"
 
 #include <algorithm>
 
 namespace waggle::csi {
 namespace {
 
-using mirror::ModelError;
-using Authorization = mirror::ModelResult<std::string>;
+using mirror::FileError;
+using Authorization = mirror::FileResult<std::string>;
 
 std::string value_in(const Strings& strings, const char* key) {
   const auto found = strings.find(key);
@@ -34,13 +35,13 @@ std::vector<std::string> list_in(const Strings& strings, const char* key) {
 }
 
 Authorization header_value(std::string text) {
-  if (printable_text(text) != text) return ModelError{"the secret has a control character"};
+  if (printable_text(text) != text) return FileError{"the secret has a control character"};
   return {boost::system::in_place_value, std::move(text)};
 }
 
 Authorization hub_authorization(const Strings& secrets) {
   const mirror::ParsedToken parsed = mirror::parse_token(value_in(secrets, "HF_TOKEN"));
-  if (!parsed.problem.empty()) return ModelError{"HF_TOKEN in the secret: " + parsed.problem};
+  if (!parsed.problem.empty()) return FileError{"HF_TOKEN in the secret: " + parsed.problem};
   return header_value(parsed.token.empty() ? "" : "Bearer " + parsed.token);
 }
 
@@ -49,7 +50,7 @@ Authorization registry_authorization(const Strings& secrets, const mirror::Image
   if (json.empty()) return header_value("");
   std::string problem;
   const auto config = mirror::DockerConfig::parse(json, &problem);
-  if (!config) return ModelError{".dockerconfigjson in the secret: " + problem};
+  if (!config) return FileError{".dockerconfigjson in the secret: " + problem};
   const auto login = config->find(image.registry, image.repository);
   if (!login) return header_value("");
   if (!login->registry_token.empty()) return header_value("Bearer " + login->registry_token);
@@ -61,7 +62,7 @@ Authorization store_authorization(const Strings& secrets) {
   const std::string secret = value_in(secrets, "AWS_SECRET_ACCESS_KEY");
   const std::string token = value_in(secrets, "AWS_SESSION_TOKEN");
   if (key.empty() != secret.empty())
-    return ModelError{"the secret needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};
+    return FileError{"the secret needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};
   return header_value(key.empty() ? ""
                                   : mirror::basic_authorization(
                                         key, token.empty() ? secret : secret + "\n" + token));
@@ -77,22 +78,22 @@ Authorization authorization_for(const mirror::ContentName& name, const Strings& 
 
 }  // namespace
 
-mirror::ModelResult<VolumeRequest> VolumeRequest::of(const std::string& directory,
-                                                     const Strings& attributes,
-                                                     const Strings& secrets) {
+mirror::FileResult<VolumeRequest> VolumeRequest::of(const std::string& directory,
+                                                    const Strings& attributes,
+                                                    const Strings& secrets) {
   for (const auto& [key, value] : attributes) {
     const bool is_known = key == "source" || key == "layout" || key == "include" ||
                           key == "exclude" || key == "offline" || key == "with";
     if (!is_known && !key.starts_with("csi.storage.k8s.io/") &&
         !key.starts_with("storage.kubernetes.io/"))
-      return ModelError{"volumeAttributes has the unknown key " + mirror::quote_name(key) +
-                        "; use source, layout, include, exclude, offline and with"};
+      return FileError{"volumeAttributes has the unknown key " + mirror::quote_name(key) +
+                       "; use source, layout, include, exclude, offline and with"};
   }
   const std::string source = value_in(attributes, "source");
   const mirror::ContentName name = mirror::read_content_name(source);
   if (const auto* problem = std::get_if<std::string>(&name)) {
-    return ModelError{"volumeAttributes.source: " + (source.empty() ? "it is missing" : *problem) +
-                      "; write hf:REPO[@REV], an artifact's name, s3://BUCKET/PREFIX or a URL"};
+    return FileError{"volumeAttributes.source: " + (source.empty() ? "it is missing" : *problem) +
+                     "; write hf:REPO[@REV], an artifact's name, s3://BUCKET/PREFIX or a URL"};
   }
   const Authorization authorization = authorization_for(name, secrets);
   if (!authorization) return authorization.error();

@@ -1,7 +1,7 @@
 // Turns what a pod says about its volume into a command for waggled. No I/O.
 #pragma once
 
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 
 #include <map>
 #include <string>
@@ -20,9 +20,9 @@ struct VolumeRequest {
   std::vector<std::string> with{};
 
   /// The error names the attribute or the key of the secret, and never shows a secret.
-  [[nodiscard]] static mirror::ModelResult<VolumeRequest> of(const std::string& directory,
-                                                             const Strings& attributes,
-                                                             const Strings& secrets);
+  [[nodiscard]] static mirror::FileResult<VolumeRequest> of(const std::string& directory,
+                                                            const Strings& attributes,
+                                                            const Strings& secrets);
 };
 
 }  // namespace waggle::csi

@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "http/url.hpp"
 #include "mirror/oci/image.hpp"
+#include "trees/file_names.hpp"
 
 #include <boost/url/pct_string_view.hpp>
 
@@ -26,32 +27,31 @@ bool names_bucket(std::string_view typed) {
          starts_with_scheme(typed, "az://");
 }
 
-ModelResult<ObjectReference> parse_url_reference(std::string_view typed) {
+FileResult<ObjectReference> parse_url_reference(std::string_view typed) {
   const std::string_view pasted = trim_pasted(typed);
   if (pasted.find_first_of("\t\r\n") != std::string_view::npos)
-    return ModelError{"it has a tab or a line break; give one URL"};
+    return FileError{"it has a tab or a line break; give one URL"};
   // Browsers show blanks, bars and the like unescaped.
   std::string text = escape_illegal_url(pasted.substr(0, pasted.find('#')));
   const auto url = Url::parse(text);
-  if (!url) return ModelError{"it is not a valid URL"};
-  if (!url->userinfo.empty())
-    return ModelError{"a URL with a user name or password is not fetched"};
+  if (!url) return FileError{"it is not a valid URL"};
+  if (!url->userinfo.empty()) return FileError{"a URL with a user name or password is not fetched"};
   const std::size_t path = std::min(text.find_first_of("/?", text.find("://") + 3), text.size());
   text.replace(0, path, to_lower(text.substr(0, path)));
   return ObjectReference{"", "", std::move(text)};
 }
 
-ModelResult<void> check_object_paths(const std::vector<SelectedObject>& sorted) {
+FileResult<void> check_object_paths(const std::vector<SelectedObject>& sorted) {
   for (const SelectedObject& object : sorted) {
     if (!is_safe_path(object.path)) {
-      return ModelError{"the key " + quote_name(object.key) +
-                        " cannot be a file's name; leave it out with --exclude"};
+      return FileError{"the key " + quote_name(object.key) +
+                       " cannot be a file's name; leave it out with --exclude"};
     }
     const std::string directory = object.path + "/";
     const auto below = std::ranges::lower_bound(sorted, directory, {}, &SelectedObject::path);
     if (below != sorted.end() && below->path.starts_with(directory)) {
-      return ModelError{"the key " + quote_name(object.key) + " is also the directory of " +
-                        quote_name(below->key) + "; leave one out with --exclude"};
+      return FileError{"the key " + quote_name(object.key) + " is also the directory of " +
+                       quote_name(below->key) + "; leave one out with --exclude"};
     }
   }
   return {};
@@ -74,15 +74,15 @@ bool ObjectReference::is_meant(std::string_view typed) {
   return last.find_first_of(":@") == std::string::npos || Digest::parse(last).has_value();
 }
 
-ModelResult<ObjectReference> ObjectReference::parse(std::string_view typed) {
-  if (!has_scheme(typed)) return ModelError{"it is neither s3://BUCKET/KEY nor a URL"};
+FileResult<ObjectReference> ObjectReference::parse(std::string_view typed) {
+  if (!has_scheme(typed)) return FileError{"it is neither s3://BUCKET/KEY nor a URL"};
   if (!names_bucket(typed)) return parse_url_reference(typed);
   const std::string_view name = typed.substr(typed.find("://") + 3);
   const std::size_t slash = std::min(name.find('/'), name.size());
   ObjectReference reference{std::string(trim_pasted(name.substr(0, slash))),
                             std::string(name.substr(std::min(slash + 1, name.size()))), ""};
   if (reference.bucket.empty() || !std::ranges::all_of(reference.bucket, is_token_char))
-    return ModelError{"it names no bucket; write s3://BUCKET/KEY"};
+    return FileError{"it names no bucket; write s3://BUCKET/KEY"};
   return reference;
 }
 
@@ -122,11 +122,11 @@ std::string sibling_warning(const ObjectReference& prefix,
          "; end it with / to get only the directory";
 }
 
-ObjectSelection::ObjectSelection(std::string prefix, ModelFilter filter)
+ObjectSelection::ObjectSelection(std::string prefix, FileFilter filter)
     : prefix_(std::move(prefix)), filter_(std::move(filter)) {}
 
-ModelResult<void> ObjectSelection::add(const std::string& key, std::uint64_t size,
-                                       const std::string& etag) {
+FileResult<void> ObjectSelection::add(const std::string& key, std::uint64_t size,
+                                      const std::string& etag) {
   if (!key.starts_with(prefix_) || (key.ends_with('/') && size == 0)) return {};
   std::string path = key.substr(prefix_.rfind('/') + 1);
   if (!filter_.accepts(path)) {
@@ -134,17 +134,17 @@ ModelResult<void> ObjectSelection::add(const std::string& key, std::uint64_t siz
     return {};
   }
   if (objects_.size() == selected_objects_max) {
-    return ModelError{"it has more objects than the limit of " +
-                      std::to_string(selected_objects_max) + "; name a longer prefix"};
+    return FileError{"it has more objects than the limit of " +
+                     std::to_string(selected_objects_max) + "; name a longer prefix"};
   }
   objects_.push_back({key, std::move(path), size, etag});
   return {};
 }
 
-ModelResult<std::vector<SelectedObject>> ObjectSelection::take(bool as_files) {
+FileResult<std::vector<SelectedObject>> ObjectSelection::take(bool as_files) {
   if (objects_.empty()) {
-    return ModelError{has_filtered_ ? "--include and --exclude leave no object"
-                                    : "no object has this prefix"};
+    return FileError{has_filtered_ ? "--include and --exclude leave no object"
+                                   : "no object has this prefix"};
   }
   std::ranges::sort(objects_, {}, &SelectedObject::path);
   const auto repeated = std::ranges::unique(objects_, {}, &SelectedObject::path);

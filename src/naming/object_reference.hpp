@@ -1,7 +1,8 @@
 // How users name an object, the objects below a prefix, or a URL, and which files those become.
 #pragma once
 
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
+#include "trees/file_filter.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -25,7 +26,7 @@ struct ObjectReference {
   /// The same where an image may be meant: a URL with a tag, an @digest or /manifests/ is one.
   [[nodiscard]] static bool is_meant(std::string_view typed);
   /// Reads s3://BUCKET[/KEY] or an http(s) URL. The error does not repeat the text.
-  [[nodiscard]] static ModelResult<ObjectReference> parse(std::string_view typed);
+  [[nodiscard]] static FileResult<ObjectReference> parse(std::string_view typed);
 
   [[nodiscard]] bool is_url() const { return bucket.empty(); }
   /// True for a bucket alone, and for a key that ends in "/".
@@ -52,18 +53,18 @@ struct SelectedObject {
 /// Collects the keys that are listed below a prefix. Directory markers are left out.
 class ObjectSelection {
  public:
-  ObjectSelection(std::string prefix, ModelFilter filter);
+  ObjectSelection(std::string prefix, FileFilter filter);
 
   /// Fails beyond selected_objects_max.
-  [[nodiscard]] ModelResult<void> add(const std::string& key, std::uint64_t size,
-                                      const std::string& etag);
+  [[nodiscard]] FileResult<void> add(const std::string& key, std::uint64_t size,
+                                     const std::string& etag);
   /// Fails if there is no object. @param as_files  it also fails if a path could leave its
   /// directory, or is another path's directory
-  [[nodiscard]] ModelResult<std::vector<SelectedObject>> take(bool as_files);
+  [[nodiscard]] FileResult<std::vector<SelectedObject>> take(bool as_files);
 
  private:
   std::string prefix_;
-  ModelFilter filter_;
+  FileFilter filter_;
   std::vector<SelectedObject> objects_;
   bool has_filtered_ = false;
 };

@@ -2,7 +2,7 @@
 #include "naming/publication_name.hpp"
 
 #include "base/text.hpp"
-#include "mirror/huggingface/hub_route.hpp"
+#include "trees/file_names.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -13,9 +13,9 @@ bool PublicationName::is_meant(std::string_view typed) {
   return iequals(trim_pasted(typed).substr(0, scheme.size()), scheme);
 }
 
-ModelResult<PublicationName> PublicationName::parse(std::string_view typed) {
+FileResult<PublicationName> PublicationName::parse(std::string_view typed) {
   constexpr std::size_t name_bytes_max = 200;
-  if (!is_meant(typed)) return ModelError{"a publication is written waggle://NAME"};
+  if (!is_meant(typed)) return FileError{"a publication is written waggle://NAME"};
   std::string_view rest = trim_pasted(typed).substr(scheme.size());
   const bool has_version = rest.find('@') != std::string_view::npos;
   std::string_view plain = take_until(rest, '@');
@@ -26,7 +26,7 @@ ModelResult<PublicationName> PublicationName::parse(std::string_view typed) {
   };
   if (plain.size() > name_bytes_max || !std::ranges::all_of(plain, is_allowed) ||
       !is_safe_path(plain))
-    return ModelError{
+    return FileError{
         "a publication's name has up to 200 letters, digits and ._-+= in parts between slashes, as "
         "in waggle://alice/model"};
   PublicationName parsed{std::string(scheme).append(plain)};
@@ -35,7 +35,7 @@ ModelResult<PublicationName> PublicationName::parse(std::string_view typed) {
   if (digits.starts_with("sha256:")) digits.erase(0, digits.find(':') + 1);
   if (digits.size() < version_digits_min || digits.size() > 64 ||
       !is_lower_hex(digits, digits.size()))
-    return ModelError{"a version has 12 to 64 hex digits; `waggle ls --names --all` lists them"};
+    return FileError{"a version has 12 to 64 hex digits; `waggle ls --names --all` lists them"};
   parsed.version = "sha256:" + digits;
   return parsed;
 }

@@ -1,7 +1,7 @@
 // How users name a publication: waggle://NAME[@VERSION].
 #pragma once
 
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 
 #include <string>
 #include <string_view>
@@ -20,7 +20,7 @@ struct PublicationName {
   std::string version{};  ///< "sha256:" and 12 to 64 hex digits; empty: the newest
 
   [[nodiscard]] static bool is_meant(std::string_view typed);
-  [[nodiscard]] static ModelResult<PublicationName> parse(std::string_view typed);
+  [[nodiscard]] static FileResult<PublicationName> parse(std::string_view typed);
   /// "alice" of waggle://alice/model; empty if the name has only one part.
   [[nodiscard]] std::string user_part() const {
     const std::size_t slash = name.find('/', scheme.size());

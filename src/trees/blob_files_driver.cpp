@@ -5,7 +5,7 @@
 
 namespace waggle::mirror {
 
-ModelResult<BlobFiles> BlobFiles::open(const TreeWriter& writer, std::vector<PlacedFile> files) {
+FileResult<BlobFiles> BlobFiles::open(const TreeWriter& writer, std::vector<PlacedFile> files) {
   BlobFiles blob(writer);
   for (PlacedFile& placed : files) {
     const auto state = writer.has(placed.file);
@@ -18,19 +18,19 @@ ModelResult<BlobFiles> BlobFiles::open(const TreeWriter& writer, std::vector<Pla
   return blob;
 }
 
-ModelResult<void> BlobFiles::write(ByteView bytes) {
+FileResult<void> BlobFiles::write(ByteView bytes) {
   return advance(bytes.size(), [bytes](StagedFile& file, std::uint64_t at, std::uint64_t count) {
     return file.append(bytes.subspan(at, count));
   });
 }
 
-ModelResult<void> BlobFiles::write(int source, std::uint64_t offset, std::uint64_t size) {
+FileResult<void> BlobFiles::write(int source, std::uint64_t offset, std::uint64_t size) {
   return advance(size, [source, offset](StagedFile& file, std::uint64_t at, std::uint64_t count) {
     return file.append(source, offset + at, count);
   });
 }
 
-ModelResult<void> BlobFiles::advance(std::uint64_t size, const Append& append) {
+FileResult<void> BlobFiles::advance(std::uint64_t size, const Append& append) {
   const std::uint64_t end = position_ + size;
   for (auto file = open_.begin();;) {
     if (file == open_.end()) {
@@ -40,7 +40,7 @@ ModelResult<void> BlobFiles::advance(std::uint64_t size, const Append& append) {
     }
     const std::uint64_t from = file->placed.offset + file->staged.size();
     const std::uint64_t file_end = file->placed.offset + file->placed.file.size;
-    ModelResult<void> written =
+    FileResult<void> written =
         append(file->staged, from - position_, std::min(end, file_end) - from);
     if (written && file_end <= end) written = finish(*file);
     if (!written) return written;
@@ -50,7 +50,7 @@ ModelResult<void> BlobFiles::advance(std::uint64_t size, const Append& append) {
   return {};
 }
 
-ModelResult<void> BlobFiles::open_next() {
+FileResult<void> BlobFiles::open_next() {
   auto staged = writer_->begin(waiting_.back().file);
   if (!staged) return staged.error();
   OpenFile& file = open_.emplace_back(OpenFile{std::move(*staged), std::move(waiting_.back())});
@@ -64,8 +64,8 @@ ModelResult<void> BlobFiles::open_next() {
                                                      : StagedFile::Check::on_arrival);
 }
 
-ModelResult<void> BlobFiles::finish(OpenFile& file) const {
-  ModelResult<void> written = file.staged.finish();
+FileResult<void> BlobFiles::finish(OpenFile& file) const {
+  FileResult<void> written = file.staged.finish();
   for (const TreeFile& other : file.duplicates) {
     if (written) written = writer_->duplicate(file.placed.file, other);
   }

@@ -1,6 +1,7 @@
 // Cuts the bytes of one blob or object into the files of a TreeWriter. Every call blocks.
 #pragma once
 
+#include "trees/file_error.hpp"
 #include "trees/tree_writer_driver.hpp"
 
 #include <list>
@@ -12,14 +13,14 @@ namespace waggle::mirror {
 class BlobFiles {
  public:
   /// Leaves out the files that the writer has already. @param writer  must outlive the object
-  [[nodiscard]] static ModelResult<BlobFiles> open(const TreeWriter& writer,
-                                                   std::vector<PlacedFile> files);
+  [[nodiscard]] static FileResult<BlobFiles> open(const TreeWriter& writer,
+                                                  std::vector<PlacedFile> files);
 
   /// True if no file needs further bytes.
   [[nodiscard]] bool is_complete() const { return waiting_.empty() && open_.empty(); }
   /// Both take the blob's next bytes.
-  [[nodiscard]] ModelResult<void> write(ByteView bytes);
-  [[nodiscard]] ModelResult<void> write(int source, std::uint64_t offset, std::uint64_t size);
+  [[nodiscard]] FileResult<void> write(ByteView bytes);
+  [[nodiscard]] FileResult<void> write(int source, std::uint64_t offset, std::uint64_t size);
 
  private:
   struct OpenFile {
@@ -29,12 +30,12 @@ class BlobFiles {
   };
   /// Appends `size` of the new bytes, from `offset` on.
   using Append =
-      std::function<ModelResult<void>(StagedFile&, std::uint64_t offset, std::uint64_t size)>;
+      std::function<FileResult<void>(StagedFile&, std::uint64_t offset, std::uint64_t size)>;
 
   explicit BlobFiles(const TreeWriter& writer) : writer_(&writer) {}
-  [[nodiscard]] ModelResult<void> advance(std::uint64_t size, const Append& append);
-  [[nodiscard]] ModelResult<void> open_next();
-  [[nodiscard]] ModelResult<void> finish(OpenFile& file) const;
+  [[nodiscard]] FileResult<void> advance(std::uint64_t size, const Append& append);
+  [[nodiscard]] FileResult<void> open_next();
+  [[nodiscard]] FileResult<void> finish(OpenFile& file) const;
 
   const TreeWriter* writer_;
   std::vector<PlacedFile> waiting_;  ///< the lowest offset last

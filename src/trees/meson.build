@@ -1,7 +1,9 @@
 # Directories of files: their manifests, their writer and mount points.
 trees_sources = files(
   'blob_files_driver.cpp',
+  'file_filter.cpp',
   'file_hasher_driver.cpp',
+  'file_names.cpp',
   'mount_point_driver.cpp',
   'mount_tables_driver.cpp',
   'staged_file_driver.cpp',

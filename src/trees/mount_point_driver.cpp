@@ -3,7 +3,8 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
-#include "mirror/huggingface/hub_route.hpp"
+#include "base/text.hpp"
+#include "trees/file_names.hpp"
 #include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
@@ -111,26 +112,26 @@ std::vector<std::string> find_deleted_links(const std::vector<VolumeLink>& links
   return volumes;
 }
 
-ModelResult<void> check_outside_volumes(const std::string& path) {
+FileResult<void> check_outside_volumes(const std::string& path) {
   namespace fs = std::filesystem;
   std::error_code error;
   for (fs::path part = fs::weakly_canonical(fs::absolute(path, error), error);
        part.has_relative_path(); part = part.parent_path()) {
     if (is_volume_tree(part))
-      return ModelError{quote_name(path) + " is within a mount of waggle, which is read-only"};
+      return FileError{quote_name(path) + " is within a mount of waggle, which is read-only"};
   }
   return {};
 }
 
-ModelError foreign_link_error(const std::string& path) {
+FileError foreign_link_error(const std::string& path) {
   return {quote_name(path) +
           " is a symbolic link to a mount that may be another node's or user's; a link serves one "
           "node, so mount in a directory that is local to each node; end this one with `waggle "
           "umount` where it was made, or with rm if nobody uses it"};
 }
 
-ModelError already_mounted(const std::string& path, const std::string& name,
-                           const std::string& version) {
+FileError already_mounted(const std::string& path, const std::string& name,
+                          const std::string& version) {
   return {quote_name(path) + " already shows " + name + " at " + version +
           "; use --replace, or run `waggle umount` first"};
 }
@@ -143,7 +144,7 @@ std::string mount_path_of(const std::string& typed) {
   return (error ? path : parent / path.filename()).string();
 }
 
-ModelResult<MountPoint> MountPoint::open(const std::string& path, Parents parents) {
+FileResult<MountPoint> MountPoint::open(const std::string& path, Parents parents) {
   const std::filesystem::path whole = path;
   std::error_code error;
   if (parents == Parents::create) {
@@ -151,14 +152,14 @@ ModelResult<MountPoint> MountPoint::open(const std::string& path, Parents parent
       return outside.error();
     std::filesystem::create_directories(whole.parent_path(), error);
   }
-  if (error) return ModelError{"cannot create " + quote_name(path) + ": " + error.message()};
+  if (error) return FileError{"cannot create " + quote_name(path) + ": " + error.message()};
   return open_below(whole.parent_path(), whole.filename(), Parents::existing);
 }
 
-ModelResult<MountPoint> MountPoint::open_below(const std::string& root, const std::string& relative,
-                                               Parents parents) {
+FileResult<MountPoint> MountPoint::open_below(const std::string& root, const std::string& relative,
+                                              Parents parents) {
   if (!is_safe_path(relative))
-    return ModelError{"a mount needs a directory with a plain name below " + quote_name(root)};
+    return FileError{"a mount needs a directory with a plain name below " + quote_name(root)};
   MountPoint point;
   point.name_ = relative.substr(relative.rfind('/') + 1);
   point.shown_ = (std::filesystem::path(root) / relative).string();
@@ -171,7 +172,7 @@ ModelResult<MountPoint> MountPoint::open_below(const std::string& root, const st
   return point;
 }
 
-ModelError MountPoint::failure(const std::string& action, int number) const {
+FileError MountPoint::failure(const std::string& action, int number) const {
   return {"cannot " + action + " " + quote_name(shown_) + ": " +
           std::generic_category().message(number)};
 }
@@ -263,10 +264,10 @@ std::string MountPoint::exposure_warning() const {
          "them private, mount below a private directory";
 }
 
-ModelResult<void> MountPoint::check_vacant() const {
+FileResult<void> MountPoint::check_vacant() const {
   struct stat status {};
   if (::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
-    return errno == ENOENT ? ModelResult<void>() : failure("open", errno);
+    return errno == ENOENT ? FileResult<void>() : failure("open", errno);
   std::error_code error;
   if (S_ISDIR(status.st_mode) &&
       std::filesystem::is_empty(descriptor_path(parent_.get()) + "/" + name_, error))
@@ -274,9 +275,9 @@ ModelResult<void> MountPoint::check_vacant() const {
   if (error) return failure("open", error.value());
   if (!linked_tree().empty()) return foreign_link_error(shown_);
   const char* fault = S_ISDIR(status.st_mode) ? "not empty" : "not a directory";
-  return ModelError{quote_name(shown_) + " is " +
-                    (S_ISLNK(status.st_mode) ? "a symbolic link" : fault) +
-                    "; name a new or empty directory, or end its mount with `waggle umount`"};
+  return FileError{quote_name(shown_) + " is " +
+                   (S_ISLNK(status.st_mode) ? "a symbolic link" : fault) +
+                   "; name a new or empty directory, or end its mount with `waggle umount`"};
 }
 
 Descriptor MountPoint::open_target() const {
@@ -308,17 +309,17 @@ int MountPoint::try_bind(const std::string& tree, bool is_beneath) const {
   return number;
 }
 
-ModelResult<void> MountPoint::bind(const std::string& tree) const {
+FileResult<void> MountPoint::bind(const std::string& tree) const {
   const int number = try_bind(tree);
-  return number == 0 ? ModelResult<void>() : failure("mount " + quote_name(tree) + " on", number);
+  return number == 0 ? FileResult<void>() : failure("mount " + quote_name(tree) + " on", number);
 }
 
-ModelResult<std::string> MountPoint::attach(const std::string& tree, bool is_replaceable) const {
+FileResult<std::string> MountPoint::attach(const std::string& tree, bool is_replaceable) const {
   if (const auto vacant = check_vacant(); !vacant) return vacant.error();
   if (::access(tree.c_str(), R_OK | X_OK) != 0) {
-    return ModelError{"cannot read " + quote_name(tree) + ": " +
-                      std::generic_category().message(errno) +
-                      "; this user must be able to enter waggled's node.data_dir"};
+    return FileError{"cannot read " + quote_name(tree) + ": " +
+                     std::generic_category().message(errno) +
+                     "; this user must be able to enter waggled's node.data_dir"};
   }
   const int number = is_replaceable && !can_mount_beneath() ? EPERM : try_bind(tree);
   if (number == 0) return {boost::system::in_place_value, "bind"};
@@ -329,14 +330,14 @@ ModelResult<std::string> MountPoint::attach(const std::string& tree, bool is_rep
   return {boost::system::in_place_value, "link"};
 }
 
-ModelResult<void> MountPoint::check_replaceable() const {
+FileResult<void> MountPoint::check_replaceable() const {
   if (is_link() || can_mount_beneath()) return {};
-  return ModelError{"replacing the bind mount on " + quote_name(shown_) +
-                    " needs Linux 6.5 and the right to mount; run `waggle umount` once, and "
-                    "--replace then makes a link, which it can switch"};
+  return FileError{"replacing the bind mount on " + quote_name(shown_) +
+                   " needs Linux 6.5 and the right to mount; run `waggle umount` once, and "
+                   "--replace then makes a link, which it can switch"};
 }
 
-ModelResult<std::string> MountPoint::replace(const std::string& tree) const {
+FileResult<std::string> MountPoint::replace(const std::string& tree) const {
   if (const auto able = check_replaceable(); !able) return able.error();
   const bool links = is_link();
   int number = 0;
@@ -357,7 +358,7 @@ ModelResult<std::string> MountPoint::replace(const std::string& tree) const {
   return {boost::system::in_place_value, links ? "link" : "bind"};
 }
 
-ModelResult<void> MountPoint::overlay(const std::string& tree) const {
+FileResult<void> MountPoint::overlay(const std::string& tree) const {
   const Descriptor files(::open(tree.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const Descriptor target = files.is_open() ? open_target() : Descriptor();
   if (!target.is_open()) return failure("mount " + quote_name(tree) + " on", errno);
@@ -376,15 +377,15 @@ ModelResult<void> MountPoint::overlay(const std::string& tree) const {
   return {};
 }
 
-ModelResult<void> MountPoint::detach() const {
+FileResult<void> MountPoint::detach() const {
   if (is_link()) {
-    return ::unlinkat(parent_.get(), name_.c_str(), 0) == 0 ? ModelResult<void>()
+    return ::unlinkat(parent_.get(), name_.c_str(), 0) == 0 ? FileResult<void>()
                                                             : failure("remove the link", errno);
   }
   if (::umount2((descriptor_path(parent_.get()) + "/" + name_).c_str(), UMOUNT_NOFOLLOW) == 0)
     return {};
   if (errno != EBUSY) return failure("unmount", errno);
-  return ModelError{quote_name(shown_) + " is in use; end the processes that have its files open"};
+  return FileError{quote_name(shown_) + " is in use; end the processes that have its files open"};
 }
 
 }  // namespace waggle::mirror

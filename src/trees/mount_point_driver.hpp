@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 
 #include <cstdint>
 #include <string>
@@ -17,13 +17,13 @@ namespace waggle::mirror {
 
 /// Fails if the path, which need not exist, leads into a volume. Root could write there through a
 /// link.
-[[nodiscard]] ModelResult<void> check_outside_volumes(const std::string& path);
+[[nodiscard]] FileResult<void> check_outside_volumes(const std::string& path);
 
 /// Why a link to a volume that this node does not list is left alone.
-[[nodiscard]] ModelError foreign_link_error(const std::string& path);
+[[nodiscard]] FileError foreign_link_error(const std::string& path);
 
-[[nodiscard]] ModelError already_mounted(const std::string& path, const std::string& name,
-                                         const std::string& version);
+[[nodiscard]] FileError already_mounted(const std::string& path, const std::string& name,
+                                        const std::string& version);
 /// True if the path's file system is mounted with noexec.
 [[nodiscard]] bool is_noexec(const std::string& path);
 
@@ -46,11 +46,11 @@ class MountPoint {
   enum class Parents : std::uint8_t { existing, create };
 
   /// @param path  from mount_path_of()
-  [[nodiscard]] static ModelResult<MountPoint> open(const std::string& path, Parents parents);
+  [[nodiscard]] static FileResult<MountPoint> open(const std::string& path, Parents parents);
   /// For a path that someone else chose: no link below `root` is followed.
-  [[nodiscard]] static ModelResult<MountPoint> open_below(const std::string& root,
-                                                          const std::string& relative,
-                                                          Parents parents);
+  [[nodiscard]] static FileResult<MountPoint> open_below(const std::string& root,
+                                                         const std::string& relative,
+                                                         Parents parents);
 
   /// True if it is a bind mount of `tree`, or a link to it.
   [[nodiscard]] bool shows(const std::string& tree) const;
@@ -67,25 +67,25 @@ class MountPoint {
   /// Empty, unless it is a directory whose mode keeps other users out, which a mount does not.
   [[nodiscard]] std::string exposure_warning() const;
   /// Fails unless it is missing or an empty directory.
-  [[nodiscard]] ModelResult<void> check_vacant() const;
+  [[nodiscard]] FileResult<void> check_vacant() const;
 
   /// A read-only bind mount; without the right to mount, a symbolic link.
   /// @param is_replaceable  it is also a link if this kernel cannot replace a mount
   /// @return "bind" or "link"
-  [[nodiscard]] ModelResult<std::string> attach(const std::string& tree, bool is_replaceable) const;
+  [[nodiscard]] FileResult<std::string> attach(const std::string& tree, bool is_replaceable) const;
   /// Fails unless replace() can work. @pre it shows a tree
-  [[nodiscard]] ModelResult<void> check_replaceable() const;
+  [[nodiscard]] FileResult<void> check_replaceable() const;
   /// Shows `tree` instead, with no moment between. Returns when lookups that were under way have
   /// had time to leave the old tree. @return the kind, which stays the same
-  [[nodiscard]] ModelResult<std::string> replace(const std::string& tree) const;
+  [[nodiscard]] FileResult<std::string> replace(const std::string& tree) const;
   /// Makes other callers of lock() in the same parent directory wait, for up to 10 s.
   [[nodiscard]] Descriptor lock() const;
-  [[nodiscard]] ModelResult<void> bind(const std::string& tree) const;
+  [[nodiscard]] FileResult<void> bind(const std::string& tree) const;
   /// An overlay without a writable layer. Unlike a bind mount, it stays read-only when a container
   /// runtime mounts it again with the option `rw`.
-  [[nodiscard]] ModelResult<void> overlay(const std::string& tree) const;
+  [[nodiscard]] FileResult<void> overlay(const std::string& tree) const;
   /// Unmounts it, or removes the link.
-  [[nodiscard]] ModelResult<void> detach() const;
+  [[nodiscard]] FileResult<void> detach() const;
 
  private:
   MountPoint() = default;
@@ -96,7 +96,7 @@ class MountPoint {
   [[nodiscard]] bool is_link() const;
   /// @param is_beneath  below the mount that is there  @return 0 or an errno
   [[nodiscard]] int try_bind(const std::string& tree, bool is_beneath = false) const;
-  [[nodiscard]] ModelError failure(const std::string& action, int number) const;
+  [[nodiscard]] FileError failure(const std::string& action, int number) const;
 
   Descriptor parent_;
   std::string name_;

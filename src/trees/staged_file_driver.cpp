@@ -1,6 +1,7 @@
 // A file that continues an earlier run is hashed at its end, when waggled may have its midstates.
 #include "trees/staged_file_driver.hpp"
 
+#include "trees/file_names.hpp"
 #include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
@@ -39,7 +40,7 @@ StagedFile::~StagedFile() {
   if (descriptor_.is_open() && size_ == 0) ::unlinkat(staging_, (key_ + ".part").c_str(), 0);
 }
 
-ModelResult<void> StagedFile::restart(Check check) {
+FileResult<void> StagedFile::restart(Check check) {
   check_ = check;
   if (size_ == 0) return {};
   if (::ftruncate(descriptor_.get(), 0) != 0) return file_error("write", file_.path);
@@ -55,7 +56,7 @@ void StagedFile::grow(std::uint64_t bytes) {
   static_cast<void>(::sync_file_range(descriptor_.get(), 0, length, SYNC_FILE_RANGE_WRITE));
 }
 
-ModelResult<void> StagedFile::append(ByteView bytes) {
+FileResult<void> StagedFile::append(ByteView bytes) {
   if (bytes.size() > file_.size - size_) return corrupt();
   while (!bytes.empty()) {
     const ssize_t count =
@@ -70,7 +71,7 @@ ModelResult<void> StagedFile::append(ByteView bytes) {
   return {};
 }
 
-ModelResult<void> StagedFile::append(int source, std::uint64_t offset, std::uint64_t size) {
+FileResult<void> StagedFile::append(int source, std::uint64_t offset, std::uint64_t size) {
   if (size > file_.size - size_) return corrupt();
   const std::uint64_t begin = size_;
   bool copies_in_kernel = check_ != Check::on_arrival;
@@ -90,7 +91,7 @@ ModelResult<void> StagedFile::append(int source, std::uint64_t offset, std::uint
     }
     buffer.resize(std::min(left, copy_buffer_bytes));
     if (!read_piece(source, static_cast<std::uint64_t>(from), buffer))
-      return ModelError{"cannot read the cached copy of " + quote_name(file_.path), true};
+      return FileError{"cannot read the cached copy of " + quote_name(file_.path), true};
     if (auto appended = append(buffer); !appended) return appended;
   }
   return {};
@@ -102,7 +103,7 @@ bool StagedFile::clone(int source) {
   return true;
 }
 
-ModelError StagedFile::corrupt() {
+FileError StagedFile::corrupt() {
   if (const auto restarted = restart(); !restarted) return restarted.error();
   return {"the bytes of " + quote_name(file_.path) + " do not match its size and hash", true};
 }
@@ -116,7 +117,7 @@ void StagedFile::stamp(int descriptor, const TreeFile& file) {
   if (!is_synced_later(file)) mark_verified(descriptor, file);
 }
 
-ModelResult<void> StagedFile::finish() {
+FileResult<void> StagedFile::finish() {
   if (size_ != file_.size || (check_ == Check::on_arrival && !hasher_.matches())) return corrupt();
   if (check_ == Check::at_end && !has_hash(descriptor_.get(), file_, hashing_)) {
     if (hashing_.is_cancelled && hashing_.is_cancelled())

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 #include "trees/file_hasher_driver.hpp"
 
 namespace waggle::mirror {
@@ -27,16 +27,16 @@ class StagedFile {
   /// Bytes so far, including those of an earlier run: the offset of the next append().
   [[nodiscard]] std::uint64_t size() const { return size_; }
   /// Drops the bytes so far.
-  [[nodiscard]] ModelResult<void> restart(Check check = Check::on_arrival);
+  [[nodiscard]] FileResult<void> restart(Check check = Check::on_arrival);
   /// Ends Check::never, because the rest comes from another response.
   void doubt() { check_ = check_ == Check::never ? Check::at_end : check_; }
-  [[nodiscard]] ModelResult<void> append(ByteView bytes);
+  [[nodiscard]] FileResult<void> append(ByteView bytes);
   /// The same from a file, whose blocks are shared where the file system can do that.
-  [[nodiscard]] ModelResult<void> append(int source, std::uint64_t offset, std::uint64_t size);
+  [[nodiscard]] FileResult<void> append(int source, std::uint64_t offset, std::uint64_t size);
   /// Takes all of `source` by a reflink. False if that is not possible. @pre restart(Check::at_end)
   [[nodiscard]] bool clone(int source);
   /// Stages the file. If size or hash is wrong, it restarts and fails with is_corrupt.
-  [[nodiscard]] ModelResult<void> finish();
+  [[nodiscard]] FileResult<void> finish();
 
   /// The small files of a publication are too many to be synced one by one.
   [[nodiscard]] static bool is_synced_later(const TreeFile& file) {
@@ -46,7 +46,7 @@ class StagedFile {
   static void stamp(int descriptor, const TreeFile& file);
 
  private:
-  [[nodiscard]] ModelError corrupt();
+  [[nodiscard]] FileError corrupt();
   void grow(std::uint64_t bytes);
 
   TreeFile file_;

@@ -99,9 +99,9 @@ const TreeEntry* TreeManifest::find(std::string_view path) const {
   return found != entries.end() && found->path == path ? &*found : nullptr;
 }
 
-TreeManifest TreeManifest::select(const ModelFilter& filter) const {
+TreeManifest TreeManifest::select(const FileFilter& filter) const {
   std::set<std::string_view> wanted;
-  const ModelFilter exclusions{{}, filter.exclude};
+  const FileFilter exclusions{{}, filter.exclude};
   for (const TreeEntry& entry : entries) {
     if (!filter.accepts(entry.path)) continue;
     if (entry.kind == TreeEntry::Kind::directory && !exclusions.accepts(entry.path + "/")) continue;

@@ -5,7 +5,7 @@
 #include "base/digest.hpp"
 #include "base/limits.hpp"
 #include "content/blob_writer.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_filter.hpp"
 #include "trees/tree_file.hpp"
 
 #include <cstdint>
@@ -75,7 +75,7 @@ struct TreeManifest {
   /// Null if there is none.
   [[nodiscard]] const TreeEntry* find(std::string_view path) const;
   /// The entries that match, with their directories and blobs.
-  [[nodiscard]] TreeManifest select(const ModelFilter& filter) const;
+  [[nodiscard]] TreeManifest select(const FileFilter& filter) const;
 
   [[nodiscard]] std::string encode() const;
   /// nullopt unless every entry lies in a listed directory, so that no path leads through a link or

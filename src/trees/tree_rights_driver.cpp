@@ -3,6 +3,7 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -51,7 +52,7 @@ bool TreeRights::admits_readers(int directory) const {
   return (mode & S_IXOTH) == 0;
 }
 
-ModelError file_error(const std::string& action, const std::string& path, int number) {
+FileError file_error(const std::string& action, const std::string& path, int number) {
   std::string why = std::generic_category().message(number);
   if (number == ENOTDIR || number == ELOOP)
     why = "a file or symbolic link is where a directory must be; move it away";

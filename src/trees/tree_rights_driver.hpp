@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 
 #include <sys/types.h>
 
@@ -32,8 +32,8 @@ struct TreeRights {
 };
 
 /// "cannot ACTION PATH: CAUSE", with advice for a writer.
-[[nodiscard]] ModelError file_error(const std::string& action, const std::string& path,
-                                    int number = errno);
+[[nodiscard]] FileError file_error(const std::string& action, const std::string& path,
+                                   int number = errno);
 /// Opens the directory in which `path` lies below `root`, following no link; errno tells why not.
 /// @param creates  how missing directories are made; nullptr: they are not
 [[nodiscard]] Descriptor open_directory_of(int root, const std::string& path,

@@ -4,6 +4,7 @@
 
 #include "base/limits.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 #include "trees/mount_point_driver.hpp"
 
 #include <dirent.h>
@@ -96,7 +97,7 @@ void remove_staged(int parent, const char* name) {
 
 }  // namespace
 
-ModelResult<TreeWriter> TreeWriter::open(const std::string& target, TreeOptions options) {
+FileResult<TreeWriter> TreeWriter::open(const std::string& target, TreeOptions options) {
   namespace fs = std::filesystem;
   if (const auto outside = check_outside_volumes(target); !outside) return outside.error();
   std::error_code error;
@@ -109,16 +110,16 @@ ModelResult<TreeWriter> TreeWriter::open(const std::string& target, TreeOptions 
   return open_unchecked(path.parent_path(), path.filename(), std::move(options));
 }
 
-ModelResult<TreeWriter> TreeWriter::open_below(const std::string& root, const std::string& relative,
-                                               TreeOptions options) {
+FileResult<TreeWriter> TreeWriter::open_below(const std::string& root, const std::string& relative,
+                                              TreeOptions options) {
   if (!relative.empty() && !is_safe_path(relative))
-    return ModelError{quote_name(relative) + " is not a plain path below " + quote_name(root)};
+    return FileError{quote_name(relative) + " is not a plain path below " + quote_name(root)};
   return open_unchecked(root, relative, std::move(options));
 }
 
-ModelResult<TreeWriter> TreeWriter::open_unchecked(const std::string& root,
-                                                   const std::string& relative,
-                                                   TreeOptions options) {
+FileResult<TreeWriter> TreeWriter::open_unchecked(const std::string& root,
+                                                  const std::string& relative,
+                                                  TreeOptions options) {
   TreeWriter directory;
   directory.options_ = std::move(options);
   directory.shown_ = relative.empty() ? root : (std::filesystem::path(root) / relative).string();
@@ -166,7 +167,7 @@ void TreeWriter::rename_staging() {
   ::renameat(staging_parent(), old_name.c_str(), staging_parent(), staging_name().c_str());
 }
 
-ModelResult<void> TreeWriter::lock_staging() {
+FileResult<void> TreeWriter::lock_staging() {
   const std::string usual = options_.staging_name;
   // Each attempt starts afresh: the other writer creates the target and removes its staging.
   for (bool has_waited = false;
@@ -181,7 +182,7 @@ ModelResult<void> TreeWriter::lock_staging() {
     if (!staging.is_open() && errno == ENOENT) continue;
     if (!staging.is_open()) return file_error("open " + quote_name(name) + " for", shown_);
     if (belongs_to_stranger(staging_parent(), staging.get()))
-      return ModelError{quote_name(name) + " for " + quote_name(shown_) + " is another user's"};
+      return FileError{quote_name(name) + " for " + quote_name(shown_) + " is another user's"};
     // A file system without locks is used without them.
     if (::flock(staging.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       if (!std::exchange(has_waited, true) && options_.on_wait) options_.on_wait();
@@ -207,9 +208,9 @@ std::string TreeWriter::staged_key(const TreeFile& file) const {
   return sha256_of(as_bytes(text)).hex();
 }
 
-ModelResult<Descriptor> TreeWriter::open_parent(const TreeFile& file) const {
+FileResult<Descriptor> TreeWriter::open_parent(const TreeFile& file) const {
   if (!stays_in_tree(file.path) || (file.path + "/").starts_with(options_.staging_name + "/"))
-    return ModelError{quote_name(file.path) + " cannot be a file's name; exclude it"};
+    return FileError{quote_name(file.path) + " cannot be a file's name; exclude it"};
   if (!target_.is_open()) return Descriptor();
   const std::string path = shown_ + "/" + file.path;
   Descriptor directory = open_directory_of(target_.get(), file.path, nullptr);
@@ -227,10 +228,10 @@ ModelResult<Descriptor> TreeWriter::open_parent(const TreeFile& file) const {
       (S_ISDIR(status.st_mode) &&
        std::filesystem::is_empty(descriptor_path(directory.get()) + "/" + name, error)))
     return directory;
-  return ModelError{quote_name(path) +
-                    " is a directory or special file, so it is not replaced; this version has a "
-                    "file there, so remove the " +
-                    (S_ISDIR(status.st_mode) ? "directory" : "file")};
+  return FileError{quote_name(path) +
+                   " is a directory or special file, so it is not replaced; this version has a "
+                   "file there, so remove the " +
+                   (S_ISDIR(status.st_mode) ? "directory" : "file")};
 }
 
 bool TreeWriter::keep_existing(int existing, const TreeFile& file) const {
@@ -247,7 +248,7 @@ bool TreeWriter::keep_existing(int existing, const TreeFile& file) const {
   return true;
 }
 
-ModelResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
+FileResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
   const auto directory = open_parent(file);
   if (!directory) return directory.error();
   const std::string key = staged_key(file);
@@ -267,9 +268,9 @@ ModelResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
   return has_content(staged.get(), file, options_.hashing) ? State::present : State::missing;
 }
 
-ModelResult<StagedFile> TreeWriter::begin(const TreeFile& file) const {
+FileResult<StagedFile> TreeWriter::begin(const TreeFile& file) const {
   if (file.hash.empty())
-    return ModelError{"the Hub gives no hash for " + quote_name(file.path) + "; is it gated?"};
+    return FileError{"the Hub gives no hash for " + quote_name(file.path) + "; is it gated?"};
   const std::string key = staged_key(file);
   leftovers_->make_room(key, file.size);
   const std::string name = key + ".part";
@@ -288,10 +289,10 @@ ModelResult<StagedFile> TreeWriter::begin(const TreeFile& file) const {
   return StagedFile(file, staging_.get(), key, std::move(partial), options_.hashing);
 }
 
-ModelResult<TreeWriter::Method> TreeWriter::copy(const TreeFile& file, int source) const {
+FileResult<TreeWriter::Method> TreeWriter::copy(const TreeFile& file, int source) const {
   auto staged = begin(file);
   if (!staged) return staged.error();
-  ModelResult<void> written = staged->restart(StagedFile::Check::at_end);
+  FileResult<void> written = staged->restart(StagedFile::Check::at_end);
   const Method method = written && staged->clone(source) ? Method::reflink : Method::copy;
   if (written && method == Method::copy) written = staged->append(source, 0, file.size);
   if (written) written = staged->finish();
@@ -299,17 +300,17 @@ ModelResult<TreeWriter::Method> TreeWriter::copy(const TreeFile& file, int sourc
   return method;
 }
 
-ModelResult<void> TreeWriter::duplicate(const TreeFile& finished, const TreeFile& file) const {
+FileResult<void> TreeWriter::duplicate(const TreeFile& finished, const TreeFile& file) const {
   const Descriptor source(
       ::openat(staging_.get(), staged_key(finished).c_str(), existing_file_flags));
   auto staged = begin(file);
   if (!staged) return staged.error();
-  ModelResult<void> written = staged->restart(StagedFile::Check::never);
+  FileResult<void> written = staged->restart(StagedFile::Check::never);
   if (written) written = staged->append(source.get(), 0, file.size);
   return written ? staged->finish() : written;
 }
 
-ModelResult<void> TreeWriter::add_entry(const TreeFile& entry) const {
+FileResult<void> TreeWriter::add_entry(const TreeFile& entry) const {
   if (entry.kind <= TreeFile::Kind::executable) {
     const auto state = has(entry);
     if (!state) return state.error();
@@ -327,7 +328,7 @@ ModelResult<void> TreeWriter::add_entry(const TreeFile& entry) const {
   return {};
 }
 
-ModelResult<std::string> TreeWriter::add_entries(std::span<const TreeFile> entries) {
+FileResult<std::string> TreeWriter::add_entries(std::span<const TreeFile> entries) {
   const TreeRights& rights = options_.rights;
   std::string closed = rights.admits_readers(target_.get()) ? "" : shown_;
   for (const TreeFile& entry : entries) {
@@ -345,24 +346,23 @@ ModelResult<std::string> TreeWriter::add_entries(std::span<const TreeFile> entri
   return {boost::system::in_place_value, closed.empty() ? "" : warning};
 }
 
-ModelResult<void> TreeWriter::recreate(const TreeFile& file, int directory) const {
+FileResult<void> TreeWriter::recreate(const TreeFile& file, int directory) const {
   const std::string key = staged_key(file);
   const std::string name = last_segment(file.path);
   const std::string complete = options_.staging_name + "-" + key;
   const std::string partial = complete + ".part";
   const auto failure = [&] { return file_error("write", shown_ + "/" + file.path); };
-  const auto make = [&]() -> ModelResult<void> {
+  const auto make = [&]() -> FileResult<void> {
     if (file.kind == TreeFile::Kind::link)
-      return ::symlinkat(file.target.c_str(), directory, complete.c_str()) == 0
-                 ? ModelResult<void>()
-                 : failure();
+      return ::symlinkat(file.target.c_str(), directory, complete.c_str()) == 0 ? FileResult<void>()
+                                                                                : failure();
     const Descriptor source(::openat(staging_.get(), key.c_str(), existing_file_flags));
     Descriptor target(::openat(directory, partial.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
                                options_.rights.mode & allowed_mode(file)));
     if (!target.is_open() || !options_.rights.apply(target.get(), allowed_mode(file)))
       return failure();
     StagedFile copy(file, directory, complete, std::move(target), {});
-    ModelResult<void> written = copy.restart(StagedFile::Check::never);
+    FileResult<void> written = copy.restart(StagedFile::Check::never);
     if (written) written = copy.append(source.get(), 0, file.size);
     return written ? copy.finish() : written;
   };
@@ -371,7 +371,7 @@ ModelResult<void> TreeWriter::recreate(const TreeFile& file, int directory) cons
     ::unlinkat(directory, complete.c_str(), 0);
   };
   clean_up();
-  ModelResult<void> made = make();
+  FileResult<void> made = make();
   if (made) ::unlinkat(directory, name.c_str(), AT_REMOVEDIR);
   if (made && ::renameat(directory, complete.c_str(), directory, name.c_str()) != 0)
     made = failure();
@@ -380,10 +380,10 @@ ModelResult<void> TreeWriter::recreate(const TreeFile& file, int directory) cons
   return made;
 }
 
-ModelResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int root) const {
+FileResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int root) const {
   const auto inheritance = inheritance_of(root);
   for (const TreeFile& file : files) {
-    if (!stays_in_tree(file.path)) return ModelError{quote_name(file.path) + " is not a safe path"};
+    if (!stays_in_tree(file.path)) return FileError{quote_name(file.path) + " is not a safe path"};
     const std::string name = last_segment(file.path);
     const std::string shown = shown_ + "/" + file.path;
     const Descriptor directory = open_directory_of(root, file.path, &options_.rights);
@@ -406,7 +406,7 @@ ModelResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int ro
   return {};
 }
 
-ModelResult<void> TreeWriter::publish(std::span<const TreeFile> files) {
+FileResult<void> TreeWriter::publish(std::span<const TreeFile> files) {
   if (options_.syncs_all && std::ranges::any_of(files, StagedFile::is_synced_later) &&
       ::syncfs(staging_.get()) != 0)
     return file_error("write", shown_);

@@ -9,6 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "trees/file_error.hpp"
 #include "trees/leftovers_driver.hpp"
 #include "trees/staged_file_driver.hpp"
 #include "trees/tree_rights_driver.hpp"
@@ -44,13 +45,13 @@ class TreeWriter {
   enum class Method : std::uint8_t { reflink, copy };
 
   /// For a path that the user chose: links in it are followed, and its parents are created.
-  [[nodiscard]] static ModelResult<TreeWriter> open(const std::string& target,
-                                                    TreeOptions options = {});
+  [[nodiscard]] static FileResult<TreeWriter> open(const std::string& target,
+                                                   TreeOptions options = {});
   /// For a path that someone else chose. `root` must exist; `relative` must be a safe path (or
   /// empty, for `root` itself), and no link in it is followed.
-  [[nodiscard]] static ModelResult<TreeWriter> open_below(const std::string& root,
-                                                          const std::string& relative,
-                                                          TreeOptions options = {});
+  [[nodiscard]] static FileResult<TreeWriter> open_below(const std::string& root,
+                                                         const std::string& relative,
+                                                         TreeOptions options = {});
   TreeWriter(TreeWriter&&) noexcept = default;
   TreeWriter& operator=(TreeWriter&&) noexcept = default;
   /// Removes the staging directory if it is empty.
@@ -64,41 +65,41 @@ class TreeWriter {
   /// Stages directories, links and empty files. Call it before the other files. A directory that is
   /// listed here takes the place of a file or link.
   /// @return a warning if an existing directory keeps the tree's readers out, or empty
-  [[nodiscard]] ModelResult<std::string> add_entries(std::span<const TreeFile> entries);
+  [[nodiscard]] FileResult<std::string> add_entries(std::span<const TreeFile> entries);
   /// Whether an earlier run staged the file or the target has it. Reads the file, unless it is
   /// large and unchanged since it was verified. Fails if something else is in the file's way.
-  [[nodiscard]] ModelResult<State> has(const TreeFile& file) const;
+  [[nodiscard]] FileResult<State> has(const TreeFile& file) const;
   /// Continues after the bytes that an earlier run left.
-  [[nodiscard]] ModelResult<StagedFile> begin(const TreeFile& file) const;
+  [[nodiscard]] FileResult<StagedFile> begin(const TreeFile& file) const;
   /// Stages and verifies the whole of a regular file. The result shares no inode with `source`.
-  [[nodiscard]] ModelResult<Method> copy(const TreeFile& file, int source) const;
+  [[nodiscard]] FileResult<Method> copy(const TreeFile& file, int source) const;
   /// Stages a file with the bytes of one that was finished before.
-  [[nodiscard]] ModelResult<void> duplicate(const TreeFile& finished, const TreeFile& file) const;
+  [[nodiscard]] FileResult<void> duplicate(const TreeFile& finished, const TreeFile& file) const;
   /// Moves the files into the target and removes the staging directory. Other files in the target
   /// stay. @pre each was present or is staged, and directories precede their entries
-  [[nodiscard]] ModelResult<void> publish(std::span<const TreeFile> files);
+  [[nodiscard]] FileResult<void> publish(std::span<const TreeFile> files);
 
  private:
   TreeWriter() = default;
-  [[nodiscard]] static ModelResult<TreeWriter> open_unchecked(const std::string& root,
-                                                              const std::string& relative,
-                                                              TreeOptions options);
+  [[nodiscard]] static FileResult<TreeWriter> open_unchecked(const std::string& root,
+                                                             const std::string& relative,
+                                                             TreeOptions options);
   /// Takes a name with the user's id if another user has the usual one.
   void choose_staging_name(const std::string& usual);
-  [[nodiscard]] ModelResult<void> lock_staging();
+  [[nodiscard]] FileResult<void> lock_staging();
   /// For a tree that has an entry with the staging directory's name.
   void rename_staging();
   [[nodiscard]] int staging_parent() const { return (target_.is_open() ? target_ : parent_).get(); }
   [[nodiscard]] std::string staging_name() const;
   [[nodiscard]] std::string staged_key(const TreeFile& file) const;
   /// Fails if something is in the entry's way. The result is not open if the directory is missing.
-  [[nodiscard]] ModelResult<Descriptor> open_parent(const TreeFile& file) const;
+  [[nodiscard]] FileResult<Descriptor> open_parent(const TreeFile& file) const;
   /// True if the target's file will do. It then gets the time that a new one would have.
   [[nodiscard]] bool keep_existing(int existing, const TreeFile& file) const;
-  [[nodiscard]] ModelResult<void> add_entry(const TreeFile& entry) const;
+  [[nodiscard]] FileResult<void> add_entry(const TreeFile& entry) const;
   /// Puts a staged entry in place where a rename will not do.
-  [[nodiscard]] ModelResult<void> recreate(const TreeFile& file, int directory) const;
-  [[nodiscard]] ModelResult<void> move_files(std::span<const TreeFile> files, int root) const;
+  [[nodiscard]] FileResult<void> recreate(const TreeFile& file, int directory) const;
+  [[nodiscard]] FileResult<void> move_files(std::span<const TreeFile> files, int root) const;
 
   TreeOptions options_;
   std::string shown_;  ///< the target's path, for messages

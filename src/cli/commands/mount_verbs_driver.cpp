@@ -11,6 +11,8 @@
 #include "cli/table.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "trees/file_error.hpp"
+#include "trees/file_names.hpp"
 #include "trees/mount_point_driver.hpp"
 #include "trees/mount_tables_driver.hpp"
 
@@ -32,7 +34,7 @@ using mirror::MountPoint;
 constexpr std::chrono::seconds link_listing_time_max{3};
 constexpr int mount_attempts_max = 8;
 
-int mount_failed(const mirror::ModelError& error) {
+int mount_failed(const mirror::FileError& error) {
   print_error(error.message);
   return exit_failed;
 }
@@ -76,7 +78,7 @@ MountJson mount_shown_at(const MountJson& listing, const MountPoint& point) {
 /// The records with this path, except the links that processes still have there, as another job
 /// does in its private /tmp. @param point  the caller's own directory
 std::vector<MountJson> mounts_left_at(const MountJson& listing, const std::string& directory,
-                                      const mirror::ModelResult<MountPoint>& point) {
+                                      const mirror::FileResult<MountPoint>& point) {
   std::vector<MountJson> mounts;
   for (const MountJson& mount : listing.at("mounts")) {
     const bool is_own = point && point->is_at_site(mount.value("site", ""));
@@ -104,7 +106,7 @@ bool is_own_stale_link(const MountJson& listing, const MountPoint& point) {
 /// was told
 std::optional<MountJson> attach_volume(
     const Options& options, const std::string& id, const std::string& likely_kind,
-    const std::function<mirror::ModelResult<std::string>(const std::string&)>& attach) {
+    const std::function<mirror::FileResult<std::string>(const std::string&)>& attach) {
   const auto reply = call_api(options.api, "POST", volume_target(id) + "&kind=" + likely_kind);
   if (reply && reply->status == 409 && reply->body.find("no such volume") != std::string::npos)
     return std::make_optional<MountJson>();
@@ -167,12 +169,12 @@ std::optional<MountJson> replace_volume(const Options& options, const MountPoint
   return mount;
 }
 
-mirror::ModelError already_mounted(const std::string& directory, const MountJson& mount) {
+mirror::FileError already_mounted(const std::string& directory, const MountJson& mount) {
   return mirror::already_mounted(directory, mount.value("name", ""),
                                  short_version(mount.value("version", "")));
 }
 
-mirror::ModelError only_alias(const std::string& directory, const MountJson& mount) {
+mirror::FileError only_alias(const std::string& directory, const MountJson& mount) {
   return {mirror::quote_name(directory) + " only shows the mount at " +
           mirror::quote_name(mount.value("directory", "")) +
           "; remove it with rm or umount(8), or name that directory"};
@@ -188,8 +190,8 @@ void release_replaced(const Options& options, const MountJson& listing,
 }
 
 /// Finds what would make a download useless. @param shown  from mount_shown_at()
-mirror::ModelResult<void> check_mount_point(const NodeCommandOptions& command,
-                                            const MountPoint& point, const MountJson& shown) {
+mirror::FileResult<void> check_mount_point(const NodeCommandOptions& command,
+                                           const MountPoint& point, const MountJson& shown) {
   if (shown.is_null()) return point.check_vacant();
   if (is_alias(shown, command.mount)) return only_alias(command.mount, shown);
   if (command.replace) return point.check_replaceable();
@@ -202,7 +204,7 @@ mirror::ModelResult<void> check_mount_point(const NodeCommandOptions& command,
 
 /// Another command may have mounted or replaced the directory during the download.
 std::optional<MountJson> place_volume(const Options& options, const NodeCommandOptions& command,
-                                      const mirror::ModelResult<MountPoint>& point,
+                                      const mirror::FileResult<MountPoint>& point,
                                       const std::string& id) {
   const Descriptor lock = point->lock();
   const auto listing = fetch_mounts(options);

@@ -3,6 +3,7 @@
 
 #include "base/endpoint.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -19,7 +20,7 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelResult;
+using mirror::FileResult;
 using mirror::TreeWriter;
 
 /// How often one object may be overwritten while it is downloaded.
@@ -77,7 +78,7 @@ class DownloadQueue {
     return next;
   }
 
-  void fail(const Download& download, const mirror::ModelError& error) {
+  void fail(const Download& download, const mirror::FileError& error) {
     if (has_failed_.exchange(true)) return;
     const bool is_named = error.message.find(download.name + "'") != std::string::npos;
     failure_ = {is_named ? error.message
@@ -86,7 +87,7 @@ class DownloadQueue {
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
   /// @pre the workers have ended
-  [[nodiscard]] const mirror::ModelError& failure() const { return failure_; }
+  [[nodiscard]] const mirror::FileError& failure() const { return failure_; }
 
  private:
   std::mutex mutex_;
@@ -95,7 +96,7 @@ class DownloadQueue {
   std::uint64_t open_bytes_ = 0;
   std::vector<Download*> left_;
   std::atomic<bool> has_failed_ = false;
-  mirror::ModelError failure_;
+  mirror::FileError failure_;
 };
 
 class DownloadWorker {
@@ -123,7 +124,7 @@ class DownloadWorker {
   }
 
  private:
-  ModelResult<FileSource> stage(Download& download) {
+  FileResult<FileSource> stage(Download& download) {
     const auto state = directory_.has(download.file);
     if (!state) return state.error();
     if (*state == TreeWriter::State::present) return FileSource::present;
@@ -148,7 +149,7 @@ class DownloadWorker {
     return FileSource::mirror;
   }
 
-  ModelResult<void> fetch(const Download& download) {
+  FileResult<void> fetch(const Download& download) {
     auto file = directory_.begin(download.file);
     if (!file) return file.error();
     progress_.add_found(file->size());
@@ -195,17 +196,17 @@ std::string_view to_text(FileSource source) {
   return names.at(static_cast<std::size_t>(source));
 }
 
-ModelResult<TreeWriter> open_tree(const std::string& directory, mirror::TreeOptions options,
-                                  Progress& progress) {
+FileResult<TreeWriter> open_tree(const std::string& directory, mirror::TreeOptions options,
+                                 Progress& progress) {
   options.on_wait = [&] {
     progress.say("waiting for another download into " + mirror::quote_name(directory));
   };
   return TreeWriter::open(directory, std::move(options));
 }
 
-ModelResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
-                               mirror::TreeOptions options, const DownloadSettings& settings,
-                               Progress& progress) {
+FileResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
+                              mirror::TreeOptions options, const DownloadSettings& settings,
+                              Progress& progress) {
   DownloadQueue queue(downloads, settings.open_bytes_max);
   options.hashing = {settings.data_dir, [&queue] { return queue.has_failed(); }};
   auto snapshot = open_tree(directory, std::move(options), progress);
@@ -225,8 +226,8 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
   for (const Download& download : downloads) files.push_back(download.file);
   if (!queue.has_failed()) return snapshot->publish(files);
   if (progress.fetched_bytes() == 0) return queue.failure();
-  return mirror::ModelError{queue.failure().message + "\n  the next run resumes from " +
-                            mirror::quote_name(snapshot->staging_path())};
+  return mirror::FileError{queue.failure().message + "\n  the next run resumes from " +
+                           mirror::quote_name(snapshot->staging_path())};
 }
 
 std::filesystem::path file_destination(const std::string& output, const std::string& name) {
@@ -241,8 +242,8 @@ std::filesystem::path file_destination(const std::string& output, const std::str
   return error ? path : resolved;
 }
 
-ModelResult<void> download_file(Download& download, const std::filesystem::path& path,
-                                const DownloadSettings& settings, Progress& progress) {
+FileResult<void> download_file(Download& download, const std::filesystem::path& path,
+                               const DownloadSettings& settings, Progress& progress) {
   download.name = download.file.path = path.filename().string();
   std::vector<Download> downloads{download};
   mirror::TreeOptions staging;

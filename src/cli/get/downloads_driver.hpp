@@ -3,6 +3,7 @@
 
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
+#include "trees/file_error.hpp"
 #include "trees/tree_writer_driver.hpp"
 
 #include <cstdint>
@@ -44,16 +45,16 @@ struct DownloadSettings {
 };
 
 /// Tells the user if it has to wait for another writer.
-[[nodiscard]] mirror::ModelResult<mirror::TreeWriter> open_tree(const std::string& directory,
-                                                                mirror::TreeOptions options,
-                                                                Progress& progress);
+[[nodiscard]] mirror::FileResult<mirror::TreeWriter> open_tree(const std::string& directory,
+                                                               mirror::TreeOptions options,
+                                                               Progress& progress);
 /// Stages and publishes all files, and sets the source of each. The first failure stops the others;
 /// what they have is kept for the next run.
-[[nodiscard]] mirror::ModelResult<void> download_all(std::vector<Download>& downloads,
-                                                     const std::string& directory,
-                                                     mirror::TreeOptions options,
-                                                     const DownloadSettings& settings,
-                                                     Progress& progress);
+[[nodiscard]] mirror::FileResult<void> download_all(std::vector<Download>& downloads,
+                                                    const std::string& directory,
+                                                    mirror::TreeOptions options,
+                                                    const DownloadSettings& settings,
+                                                    Progress& progress);
 
 /// The file that `-o` names. A link is followed, as `cp` does.
 /// @param name  of the file if `output` is a directory; empty: the result is then empty too
@@ -61,9 +62,9 @@ struct DownloadSettings {
                                                      const std::string& name);
 
 /// download_all for one file, which gets its name from `path`.
-[[nodiscard]] mirror::ModelResult<void> download_file(Download& download,
-                                                      const std::filesystem::path& path,
-                                                      const DownloadSettings& settings,
-                                                      Progress& progress);
+[[nodiscard]] mirror::FileResult<void> download_file(Download& download,
+                                                     const std::filesystem::path& path,
+                                                     const DownloadSettings& settings,
+                                                     Progress& progress);
 
 }  // namespace waggle::cli

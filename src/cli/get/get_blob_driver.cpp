@@ -7,6 +7,7 @@
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
+#include "trees/file_error.hpp"
 
 #include <filesystem>
 
@@ -22,13 +23,13 @@ bool has_no_holder(const Options& options, const Digest& digest) {
 
 }  // namespace
 
-mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get,
-                                   const Digest& digest) {
+mirror::FileResult<void> get_blob(const Options& options, const GetOptions& get,
+                                  const Digest& digest) {
   auto settings = find_local_node(options, get, MirrorKind::registry);
   if (!settings) return settings.error();
   if (has_no_holder(options, digest))
-    return mirror::ModelError{"no node holds " + digest.to_string() +
-                              "\n  Pull its image first, or run `waggle warm IMAGE`."};
+    return mirror::FileError{"no node holds " + digest.to_string() +
+                             "\n  Pull its image first, or run `waggle warm IMAGE`."};
   Progress progress(options, "downloading " + digest.to_string());
   MirrorClient client(settings->access, progress);
   const std::string target = mirror::blob_path("waggle", digest);
@@ -38,11 +39,11 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
                            ? "\n  Under `access: challenge` a digest alone opens nothing; pull the "
                              "image, or get the file by its name."
                            : "";
-    return mirror::ModelError{digest.to_string() + ": " + head.error().message + hint};
+    return mirror::FileError{digest.to_string() + ": " + head.error().message + hint};
   }
   unsigned long long size = 0;
   if (!mirror::parse_decimal(head->header("content-length"), size))
-    return mirror::ModelError{"the mirror gives no size for " + digest.to_string()};
+    return mirror::FileError{"the mirror gives no size for " + digest.to_string()};
   settings->access = client.access();
 
   const std::filesystem::path path = file_destination(get.output, digest.hex());

@@ -7,6 +7,7 @@
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
+#include "trees/file_error.hpp"
 #include "trees/file_hasher_driver.hpp"
 
 #include <fmt/format.h>
@@ -18,7 +19,7 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelResult;
+using mirror::FileResult;
 using mirror::TreeFile;
 
 class ModelGetter {
@@ -31,8 +32,8 @@ class ModelGetter {
         progress_(progress),
         client_(settings.access, progress_) {}
 
-  ModelResult<void> run() {
-    ModelResult<void> done = resolve();
+  FileResult<void> run() {
+    FileResult<void> done = resolve();
     if (done) done = list();
     if (done) done = find_hidden_hashes();
     if (!done) return done;
@@ -68,7 +69,7 @@ class ModelGetter {
   }
 
  private:
-  ModelResult<void> resolve() {
+  FileResult<void> resolve() {
     commit_ = model_.revision;
     if (mirror::is_commit(commit_)) return {};
     const auto info = client_.document(model_.info_route().target());
@@ -79,7 +80,7 @@ class ModelGetter {
     return {};
   }
 
-  ModelResult<void> list() {
+  FileResult<void> list() {
     mirror::ModelListing listing(get_.filter, model_.path);
     const std::string first = model_.tree_route(commit_).target();
     std::set<std::string> seen;
@@ -100,11 +101,11 @@ class ModelGetter {
       if (api == std::string::npos) break;
       target = url->target.substr(api);
     }
-    return mirror::ModelError{"the list of files has a link that leads to no new page"};
+    return mirror::FileError{"the list of files has a link that leads to no new page"};
   }
 
   /// For a caller without access to a gated repository, this ends with the Hub's refusal.
-  ModelResult<void> find_hidden_hashes() {
+  FileResult<void> find_hidden_hashes() {
     for (TreeFile& file : files_) {
       if (!file.hash.empty()) continue;
       const auto head = client_.head(target_of(file));
@@ -128,7 +129,7 @@ class ModelGetter {
     return get_.output.empty() ? file.hub_id() : file.path;
   }
 
-  ModelResult<void> download_into(const std::string& directory) {
+  FileResult<void> download_into(const std::string& directory) {
     std::vector<Download> downloads;
     for (const TreeFile& file : files_) {
       if (sources_.emplace(stored_path(file), FileSource::mirror).second)
@@ -143,12 +144,12 @@ class ModelGetter {
     return done;
   }
 
-  ModelResult<void> into_directory() {
+  FileResult<void> into_directory() {
     path_ = std::filesystem::absolute(get_.output).string();
     return download_into(get_.output);
   }
 
-  ModelResult<void> into_cache() {
+  FileResult<void> into_cache() {
     const auto folder = HubCacheFolder::create(model_);
     if (!folder) return folder.error();
     path_ = folder->snapshot(commit_);
@@ -169,8 +170,8 @@ class ModelGetter {
 
 }  // namespace
 
-ModelResult<void> get_model(const Options& options, const GetOptions& get,
-                            const mirror::ModelReference& model) {
+FileResult<void> get_model(const Options& options, const GetOptions& get,
+                           const mirror::ModelReference& model) {
   const auto token = read_hub_token();
   if (!token) return token.error();
   auto settings = find_local_node(options, get, MirrorKind::huggingface);
@@ -179,7 +180,7 @@ ModelResult<void> get_model(const Options& options, const GetOptions& get,
   Progress progress(options, "downloading " + model.to_string());
   ModelGetter getter(get, model, *settings, progress);
   if (const auto done = getter.run(); !done)
-    return mirror::ModelError{model.to_string() + ": " + done.error().message};
+    return mirror::FileError{model.to_string() + ": " + done.error().message};
   progress.clear();
   getter.print(options.json);
   return {};

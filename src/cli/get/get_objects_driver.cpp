@@ -5,6 +5,8 @@
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "trees/file_error.hpp"
+#include "trees/file_names.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -18,7 +20,7 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelResult;
+using mirror::FileResult;
 
 class ObjectGetter {
  public:
@@ -30,7 +32,7 @@ class ObjectGetter {
         progress_(progress),
         client_(settings.access, progress_) {}
 
-  ModelResult<void> run() {
+  FileResult<void> run() {
     if (objects_.is_directory()) return into_directory();
     Download download = download_of(objects_);
     const auto version = client_.describe(download.target);
@@ -39,7 +41,7 @@ class ObjectGetter {
     if (get_.output == "-") return to_standard_output(download);
     path_ = file_destination(get_.output, objects_.file_name());
     if (path_.empty())
-      return mirror::ModelError{"no file name can be taken from it; give one with -o"};
+      return mirror::FileError{"no file name can be taken from it; give one with -o"};
     settings_.access = client_.access();
     downloads_.push_back(std::move(download));
     return download_file(downloads_.front(), path_, settings_, progress_);
@@ -82,34 +84,34 @@ class ObjectGetter {
     return download;
   }
 
-  [[nodiscard]] mirror::ModelError with_prefix_hint(mirror::ModelError error) const {
+  [[nodiscard]] mirror::FileError with_prefix_hint(mirror::FileError error) const {
     if (!objects_.is_url() && error.message.starts_with("NoSuchKey"))
       error.message += "\n  for all objects below a prefix, end it with /";
     return error;
   }
 
-  ModelResult<void> to_standard_output(const Download& download) {
+  FileResult<void> to_standard_output(const Download& download) {
     progress_.set_totals(download.file.size, 1);
     std::uint64_t written = 0;
-    const auto append = [&](ByteView bytes) -> ModelResult<void> {
+    const auto append = [&](ByteView bytes) -> FileResult<void> {
       written += bytes.size();
       if (std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() &&
           std::fflush(stdout) == 0)
         return {};
-      return mirror::ModelError{"cannot write to standard output: " +
-                                std::generic_category().message(errno)};
+      return mirror::FileError{"cannot write to standard output: " +
+                               std::generic_category().message(errno)};
     };
-    const auto restart = [&]() -> ModelResult<void> {
+    const auto restart = [&]() -> FileResult<void> {
       if (written == 0) return {};
-      return mirror::ModelError{"the download broke off and cannot be resumed"};
+      return mirror::FileError{"the download broke off and cannot be resumed"};
     };
     return client_.download(download.target, download.file.size,
                             {[&] { return written; }, append, restart}, download.etag);
   }
 
-  ModelResult<void> into_directory() {
+  FileResult<void> into_directory() {
     mirror::ObjectSelection selection(objects_.key, get_.filter);
-    ModelResult<void> added;
+    FileResult<void> added;
     auto listed = list_objects(client_, {objects_.bucket, objects_.key}, [&](const auto& object) {
       added = selection.add(object.key, object.size, object.etag);
       return added.has_value();
@@ -125,7 +127,7 @@ class ObjectGetter {
     }
     const std::string directory = get_.output.empty() ? directory_name() : get_.output;
     if (directory.empty())
-      return mirror::ModelError{"no directory name can be taken from it; give one with -o"};
+      return mirror::FileError{"no directory name can be taken from it; give one with -o"};
     path_ = std::filesystem::absolute(directory);
     settings_.access = client_.access();
     return download_all(downloads_, directory, {}, settings_, progress_);
@@ -150,8 +152,8 @@ class ObjectGetter {
 
 }  // namespace
 
-ModelResult<void> get_objects(const Options& options, const GetOptions& get,
-                              const mirror::ObjectReference& objects) {
+FileResult<void> get_objects(const Options& options, const GetOptions& get,
+                             const mirror::ObjectReference& objects) {
   const auto settings =
       find_local_node(options, get, objects.is_url() ? MirrorKind::registry : MirrorKind::objects);
   if (!settings) return settings.error();
@@ -159,7 +161,7 @@ ModelResult<void> get_objects(const Options& options, const GetOptions& get,
   if (get.output == "-" && ::isatty(STDOUT_FILENO) == 1) progress.clear();
   ObjectGetter getter(get, objects, *settings, progress);
   if (const auto done = getter.run(); !done)
-    return mirror::ModelError{mirror::quote_name(objects.shown()) + ": " + done.error().message};
+    return mirror::FileError{mirror::quote_name(objects.shown()) + ": " + done.error().message};
   progress.clear();
   if (get.output != "-") getter.print(options.json);
   return {};

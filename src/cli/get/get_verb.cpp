@@ -7,6 +7,7 @@
 #include "cli/get/get_options.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "naming/publication_name.hpp"
+#include "trees/file_error.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -22,7 +23,7 @@ int get_usage_error(const std::string& message) {
   return exit_usage;
 }
 
-int get_exit_code(const mirror::ModelResult<void>& result) {
+int get_exit_code(const mirror::FileResult<void>& result) {
   if (!result) print_error(result.error().message);
   return result ? exit_ok : exit_failed;
 }

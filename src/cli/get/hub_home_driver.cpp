@@ -6,6 +6,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
+#include "trees/file_names.hpp"
 #include "trees/mount_point_driver.hpp"
 #include "trees/tree_writer_driver.hpp"
 
@@ -21,8 +22,8 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelError;
-using mirror::ModelResult;
+using mirror::FileError;
+using mirror::FileResult;
 
 constexpr std::size_t token_file_bytes_max = 64 * limits::KiB;
 
@@ -57,7 +58,7 @@ std::string hub_path(std::initializer_list<const char*> variables, const std::st
 
 }  // namespace
 
-ModelResult<std::string> read_hub_token() {
+FileResult<std::string> read_hub_token() {
   const std::string is_off = mirror::to_lower(first_variable({"HF_HUB_DISABLE_IMPLICIT_TOKEN"}));
   if (is_off == "1" || is_off == "on" || is_off == "yes" || is_off == "true") return {};
   std::string place = "HF_TOKEN";
@@ -69,11 +70,11 @@ ModelResult<std::string> read_hub_token() {
     token = text ? *text : "";
   }
   mirror::ParsedToken parsed = mirror::parse_token(token);
-  if (!parsed.problem.empty()) return ModelError{"the token in " + place + ": " + parsed.problem};
+  if (!parsed.problem.empty()) return FileError{"the token in " + place + ": " + parsed.problem};
   return {boost::system::in_place_value, std::move(parsed.token)};
 }
 
-ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference& model) {
+FileResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference& model) {
   std::error_code error;
   const auto cache = hub_path({"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE"}, "hub");
   HubCacheFolder folder;
@@ -84,14 +85,14 @@ ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference&
     if (!error) std::filesystem::create_directories(folder.path_ + part, error);
   }
   if (error) {
-    return ModelError{"cannot create " + mirror::quote_name(folder.path_) + ": " + error.message() +
-                      "\n  set HF_HOME, or name a directory with -o"};
+    return FileError{"cannot create " + mirror::quote_name(folder.path_) + ": " + error.message() +
+                     "\n  set HF_HOME, or name a directory with -o"};
   }
   return folder;
 }
 
-ModelResult<void> HubCacheFolder::link(const std::string& revision, const std::string& commit,
-                                       std::span<const mirror::TreeFile> files) const {
+FileResult<void> HubCacheFolder::link(const std::string& revision, const std::string& commit,
+                                      std::span<const mirror::TreeFile> files) const {
   auto directory = mirror::TreeWriter::open_below(path_ + "/snapshots", commit);
   if (!directory) return directory.error();
   std::vector<mirror::TreeFile> links(files.begin(), files.end());
@@ -107,14 +108,14 @@ ModelResult<void> HubCacheFolder::link(const std::string& revision, const std::s
   return write_ref(revision, commit);
 }
 
-ModelResult<void> HubCacheFolder::write_ref(const std::string& revision,
-                                            const std::string& commit) const {
+FileResult<void> HubCacheFolder::write_ref(const std::string& revision,
+                                           const std::string& commit) const {
   const mirror::TreeFile ref{"refs/" + revision, commit.size(), sha256_of(as_bytes(commit)).hex()};
   auto directory = mirror::TreeWriter::open(path_);
   if (!directory) return directory.error();
   auto file = directory->begin(ref);
   if (!file) return file.error();
-  ModelResult<void> written = file->restart();
+  FileResult<void> written = file->restart();
   if (written) written = file->append(as_bytes(commit));
   if (written) written = file->finish();
   return written ? directory->publish({&ref, 1}) : written;

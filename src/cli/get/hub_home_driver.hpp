@@ -4,6 +4,7 @@
 
 #include "mirror/huggingface/model_listing.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_error.hpp"
 
 #include <span>
 #include <string>
@@ -11,13 +12,13 @@
 namespace waggle::cli {
 
 /// HF_TOKEN, else the file of `hf auth login`; empty if there is none. Errors never show the token.
-[[nodiscard]] mirror::ModelResult<std::string> read_hub_token();
+[[nodiscard]] mirror::FileResult<std::string> read_hub_token();
 
 /// One repository's folder in the cache.
 class HubCacheFolder {
  public:
   /// Creates the folder in the cache that the environment names.
-  [[nodiscard]] static mirror::ModelResult<HubCacheFolder> create(
+  [[nodiscard]] static mirror::FileResult<HubCacheFolder> create(
       const mirror::ModelReference& model);
 
   /// Holds each file under its hash.
@@ -27,14 +28,14 @@ class HubCacheFolder {
   }
   /// Links the files into the commit's snapshot, and then points the revision at it.
   /// @pre the blobs are in place
-  [[nodiscard]] mirror::ModelResult<void> link(const std::string& revision,
-                                               const std::string& commit,
-                                               std::span<const mirror::TreeFile> files) const;
+  [[nodiscard]] mirror::FileResult<void> link(const std::string& revision,
+                                              const std::string& commit,
+                                              std::span<const mirror::TreeFile> files) const;
 
  private:
   HubCacheFolder() = default;
-  [[nodiscard]] mirror::ModelResult<void> write_ref(const std::string& revision,
-                                                    const std::string& commit) const;
+  [[nodiscard]] mirror::FileResult<void> write_ref(const std::string& revision,
+                                                   const std::string& commit) const;
 
   std::string path_;
 };

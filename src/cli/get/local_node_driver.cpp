@@ -19,8 +19,8 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelError;
-using mirror::ModelResult;
+using mirror::FileError;
+using mirror::FileResult;
 
 struct MirrorFacts {
   const char* section;  ///< of the configuration, and the name in the status
@@ -41,14 +41,14 @@ bool is_on_this_machine(const std::string& api) {
   return address ? address->is_loopback() : url->origin.host == "localhost";
 }
 
-ModelResult<mirror::Url> endpoint_url(const std::string& text) {
+FileResult<mirror::Url> endpoint_url(const std::string& text) {
   const auto url = mirror::Url::parse(parse_listener_url(text).value_or(""));
-  if (!url) return ModelError{quote_argument(text) + " is not an http:// or https:// URL"};
+  if (!url) return FileError{quote_argument(text) + " is not an http:// or https:// URL"};
   return *url;
 }
 
 /// Prefers loopback, where the node's own token applies.
-ModelResult<mirror::Url> listener_url_of(const nlohmann::ordered_json& listeners, MirrorKind kind) {
+FileResult<mirror::Url> listener_url_of(const nlohmann::ordered_json& listeners, MirrorKind kind) {
   const MirrorFacts facts = facts_of(kind);
   std::optional<Endpoint> chosen;
   for (const nlohmann::ordered_json& listener : listeners) {
@@ -59,7 +59,7 @@ ModelResult<mirror::Url> listener_url_of(const nlohmann::ordered_json& listeners
     if (!chosen || (endpoint->is_loopback() && !chosen->is_loopback())) chosen = *endpoint;
   }
   if (!chosen)
-    return ModelError{fmt::format("waggled runs without this mirror; set {}.bind", facts.section)};
+    return FileError{fmt::format("waggled runs without this mirror; set {}.bind", facts.section)};
   auto url = endpoint_url(chosen->to_string());
   if (!url || chosen->is_loopback()) return url;
   // Off loopback, a listener with a certificate answers plain HTTP with 400.
@@ -87,7 +87,7 @@ auto status_once_listening(const Options& options, const char* section) {
   }
 }
 
-ModelResult<mirror::Url> probed_url(MirrorKind kind) {
+FileResult<mirror::Url> probed_url(MirrorKind kind) {
   const MirrorFacts facts = facts_of(kind);
   const char* named = kind == MirrorKind::huggingface ? std::getenv("HF_ENDPOINT") : nullptr;
   std::string tried;
@@ -104,7 +104,7 @@ ModelResult<mirror::Url> probed_url(MirrorKind kind) {
     tried += fmt::format("\n  {}: {}", access.shown(),
                          head ? "something else answers" : head.error().message());
   }
-  return ModelError{fmt::format(
+  return FileError{fmt::format(
       "cannot find waggled's mirror{}\n  Is it running? Give its {}.bind with --endpoint", tried,
       facts.section)};
 }
@@ -113,12 +113,12 @@ std::string aws_variable(const char* name) {
   return std::string(mirror::trim_pasted(first_variable({name})));
 }
 
-ModelResult<void> add_aws_credentials(MirrorAccess& access) {
+FileResult<void> add_aws_credentials(MirrorAccess& access) {
   const mirror::s3::Credentials keys{aws_variable("AWS_ACCESS_KEY_ID"),
                                      aws_variable("AWS_SECRET_ACCESS_KEY"),
                                      aws_variable("AWS_SESSION_TOKEN")};
   if (keys.access_key.empty() != keys.secret_key.empty())
-    return ModelError{"set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither"};
+    return FileError{"set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither"};
   if (keys.access_key.empty()) return {};
   access.credentials = keys;
   access.region = aws_variable("AWS_REGION");
@@ -126,14 +126,14 @@ ModelResult<void> add_aws_credentials(MirrorAccess& access) {
   if (access.region.empty()) access.region = "us-east-1";
   const std::string sent = keys.access_key + keys.session_token + access.region;
   if (std::ranges::any_of(sent, [](unsigned char letter) { return letter < ' '; }))
-    return ModelError{"an AWS_* variable has a line break or another control character"};
+    return FileError{"an AWS_* variable has a line break or another control character"};
   return {};
 }
 
 }  // namespace
 
-ModelResult<DownloadSettings> find_local_node(const Options& options, const GetOptions& get,
-                                              MirrorKind kind) {
+FileResult<DownloadSettings> find_local_node(const Options& options, const GetOptions& get,
+                                             MirrorKind kind) {
   const char* section = facts_of(kind).section;
   DownloadSettings settings{{}, "", get.jobs};
   if (kind == MirrorKind::objects) {
@@ -150,15 +150,15 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
     const auto reply = status_once_listening(options, get.endpoint.empty() ? section : nullptr);
     if (reply && reply->status == 200) status = parse_ordered_json(reply->body);
     if (!status.is_object())
-      return ModelError{options.api +
-                        " answered, but not with waggled's JSON\n  Check that --api names "
-                        "waggled's socket or ops address."};
+      return FileError{options.api +
+                       " answered, but not with waggled's JSON\n  Check that --api names "
+                       "waggled's socket or ops address."};
     if (!reply && get.endpoint.empty() && options.api != Options().api) {
-      return ModelError{fmt::format("cannot reach waggled at {}: {}\n  Is it running?", options.api,
-                                    reply.error().message())};
+      return FileError{fmt::format("cannot reach waggled at {}: {}\n  Is it running?", options.api,
+                                   reply.error().message())};
     }
   } else if (get.endpoint.empty()) {
-    return ModelError{fmt::format(
+    return FileError{fmt::format(
         "--api names another machine; give that node's {}.bind with --endpoint", section)};
   }
   const nlohmann::ordered_json listeners =

@@ -3,6 +3,7 @@
 
 #include "cli/get/downloads_driver.hpp"
 #include "cli/get/get_options.hpp"
+#include "trees/file_error.hpp"
 
 #include <cstdint>
 
@@ -14,8 +15,8 @@ enum class MirrorKind : std::uint8_t { huggingface, registry, objects };
 /// http:// HF_ENDPOINT; the default. The last two count only if waggle answers there to a request
 /// without a token. The result has no token. For objects it has the credentials of the
 /// variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and --endpoint may be https://.
-[[nodiscard]] mirror::ModelResult<DownloadSettings> find_local_node(const Options& options,
-                                                                    const GetOptions& get,
-                                                                    MirrorKind kind);
+[[nodiscard]] mirror::FileResult<DownloadSettings> find_local_node(const Options& options,
+                                                                   const GetOptions& get,
+                                                                   MirrorKind kind);
 
 }  // namespace waggle::cli

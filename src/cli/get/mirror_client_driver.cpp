@@ -6,6 +6,7 @@
 #include "http/range.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "objects/s3/listing.hpp"
+#include "trees/file_names.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -85,7 +86,7 @@ Result<void> MirrorClient::read_body(std::string& body) {
   return BaseError::limit_exceeded;
 }
 
-mirror::ModelError MirrorClient::refusal(const MirrorHead& head) {
+mirror::FileError MirrorClient::refusal(const MirrorHead& head) {
   std::string body;
   static_cast<void>(read_body(body));
   std::string message = server_message(head, body);
@@ -101,21 +102,21 @@ mirror::ModelError MirrorClient::refusal(const MirrorHead& head) {
   return {message};
 }
 
-mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request) {
+mirror::FileResult<MirrorHead> MirrorClient::start(const MirrorRequest& request) {
   for (std::chrono::seconds waited{0};;) {
     const auto head = connection_.request(request);
     if (!head && head.error() == BaseError::truncated)
-      return mirror::ModelError{"the file cannot be read to its end; was it changed meanwhile?"};
+      return mirror::FileError{"the file cannot be read to its end; was it changed meanwhile?"};
     if (!head) {
       const bool may_return =
           access_.has_answered && head.error() != boost::system::errc::timed_out;
       if (may_return && backs_off(connect_failures_max)) continue;
-      return mirror::ModelError{fmt::format("cannot reach the mirror at {}: {}", access_.shown(),
-                                            head.error().message())};
+      return mirror::FileError{fmt::format("cannot reach the mirror at {}: {}", access_.shown(),
+                                           head.error().message())};
     }
     access_.has_answered = true;
     if (head->status / 100 == 2) return *head;
-    mirror::ModelError error = refusal(*head);
+    mirror::FileError error = refusal(*head);
     if (head->status == 429) {
       const std::chrono::seconds pause = retry_after_of(*head);
       waited += pause;
@@ -130,27 +131,27 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request
   }
 }
 
-mirror::ModelResult<MirrorHead> MirrorClient::head(const std::string& target) {
+mirror::FileResult<MirrorHead> MirrorClient::head(const std::string& target) {
   backoff_.reset();
   return start({"HEAD", target});
 }
 
-mirror::ModelResult<ObjectVersion> MirrorClient::describe(const std::string& target) {
+mirror::FileResult<ObjectVersion> MirrorClient::describe(const std::string& target) {
   auto answer = head(target);
   // Only the refusal of a GET has a body that says why.
   if (!answer && access_.has_answered) answer = start({"GET", target});
   if (!answer) return answer.error();
   const auto version = version_in(*answer);
   if (!version)
-    return mirror::ModelError{"the server sent no Content-Length, which get needs; use curl"};
+    return mirror::FileError{"the server sent no Content-Length, which get needs; use curl"};
   return *version;
 }
 
-mirror::ModelResult<MirrorDocument> MirrorClient::document(const std::string& target) {
+mirror::FileResult<MirrorDocument> MirrorClient::document(const std::string& target) {
   return call({"GET", target});
 }
 
-mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& request) {
+mirror::FileResult<MirrorDocument> MirrorClient::call(const MirrorRequest& request) {
   for (backoff_.reset();;) {
     const auto head = start(request);
     if (!head) return head.error();
@@ -158,16 +159,16 @@ mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& requ
     const auto read = read_body(document.body);
     if (read) return document;
     if (read.error() == BaseError::limit_exceeded)
-      return mirror::ModelError{"the Hub's answer is larger than the limit of 32 MiB"};
+      return mirror::FileError{"the Hub's answer is larger than the limit of 32 MiB"};
     if (!backs_off(server_failures_max))
-      return mirror::ModelError{"the mirror's answer was cut short: " + read.error().message() +
-                                "; see waggled's log"};
+      return mirror::FileError{"the mirror's answer was cut short: " + read.error().message() +
+                               "; see waggled's log"};
   }
 }
 
-mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::uint64_t size,
-                                               const DownloadSink& file,
-                                               const std::optional<std::string>& etag) {
+mirror::FileResult<void> MirrorClient::resume(const std::string& target, std::uint64_t size,
+                                              const DownloadSink& file,
+                                              const std::optional<std::string>& etag) {
   MirrorRequest request{"GET", target};
   const std::uint64_t offset = etag && etag->empty() ? 0 : file.size();
   if (offset > 0) request.headers.emplace_back("Range", fmt::format("bytes={}-", offset));
@@ -176,7 +177,7 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   if (etag) {
     const auto version = version_in(*head);
     if (!version || version->size != size || (!etag->empty() && version->etag != *etag))
-      return mirror::ModelError{"the object was overwritten during the download; try again", true};
+      return mirror::FileError{"the object was overwritten during the download; try again", true};
   }
   if (head->status == 200) {
     progress_.drop(file.size());
@@ -186,14 +187,14 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   if (head->status == 200) return {};
   const auto range = mirror::parse_content_range(head->header("content-range"));
   if (!range || !range->range || range->range->first != file.size())
-    return mirror::ModelError{
+    return mirror::FileError{
         "the mirror sent a different range than was requested; see waggled's log"};
   return {};
 }
 
-mirror::ModelResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
-                                                 const DownloadSink& file,
-                                                 const std::optional<std::string>& etag) {
+mirror::FileResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
+                                                const DownloadSink& file,
+                                                const std::optional<std::string>& etag) {
   backoff_.reset();
   for (std::uint64_t furthest = file.size(); file.size() < size;) {
     if (auto resumed = resume(target, size, file, etag); !resumed) return resumed;
@@ -208,7 +209,7 @@ mirror::ModelResult<void> MirrorClient::download(const std::string& target, std:
     if (file.size() > furthest) backoff_.reset();
     furthest = std::max(furthest, file.size());
     if (file.size() < size && !backs_off(server_failures_max)) {
-      return mirror::ModelError{fmt::format(
+      return mirror::FileError{fmt::format(
           "the mirror keeps ending the file after {} of {} bytes; waggled's log says why",
           file.size(), size)};
     }

@@ -5,6 +5,7 @@
 #include "base/backoff.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
+#include "trees/file_error.hpp"
 #include "trees/tree_writer_driver.hpp"
 
 #include <chrono>
@@ -30,8 +31,8 @@ struct ObjectVersion {
 /// Where a download goes; the members are those of StagedFile.
 struct DownloadSink {
   std::function<std::uint64_t()> size;
-  std::function<mirror::ModelResult<void>(ByteView)> append;
-  std::function<mirror::ModelResult<void>()> restart;
+  std::function<mirror::FileResult<void>(ByteView)> append;
+  std::function<mirror::FileResult<void>()> restart;
   /// Optional. Is shown each response after any restart, and before its bytes.
   std::function<void(const MirrorHead&)> on_response{};
 };
@@ -44,28 +45,28 @@ class MirrorClient {
 
   [[nodiscard]] const MirrorAccess& access() const { return access_; }
 
-  [[nodiscard]] mirror::ModelResult<MirrorHead> head(const std::string& target);
-  [[nodiscard]] mirror::ModelResult<ObjectVersion> describe(const std::string& target);
+  [[nodiscard]] mirror::FileResult<MirrorHead> head(const std::string& target);
+  [[nodiscard]] mirror::FileResult<ObjectVersion> describe(const std::string& target);
   /// The whole of a body of at most hub_document_bytes_max.
-  [[nodiscard]] mirror::ModelResult<MirrorDocument> document(const std::string& target);
+  [[nodiscard]] mirror::FileResult<MirrorDocument> document(const std::string& target);
   /// The same for any request that may be repeated.
-  [[nodiscard]] mirror::ModelResult<MirrorDocument> call(const MirrorRequest& request);
+  [[nodiscard]] mirror::FileResult<MirrorDocument> call(const MirrorRequest& request);
   /// Appends the rest of a body of `size` bytes to `file`, and resumes by Range if it breaks.
   /// @param etag  for content without a hash, as in ObjectVersion. An answer with another version
   ///              fails with is_corrupt, and without an ETag a broken body begins again.
-  [[nodiscard]] mirror::ModelResult<void> download(const std::string& target, std::uint64_t size,
-                                                   const DownloadSink& file,
-                                                   const std::optional<std::string>& etag = {});
+  [[nodiscard]] mirror::FileResult<void> download(const std::string& target, std::uint64_t size,
+                                                  const DownloadSink& file,
+                                                  const std::optional<std::string>& etag = {});
 
  private:
   /// Ends with a 2xx whose body can be read.
-  [[nodiscard]] mirror::ModelResult<MirrorHead> start(const MirrorRequest& request);
+  [[nodiscard]] mirror::FileResult<MirrorHead> start(const MirrorRequest& request);
   /// The same for the rest of a download. Restarts `file` if the answer begins at the first byte.
-  [[nodiscard]] mirror::ModelResult<void> resume(const std::string& target, std::uint64_t size,
-                                                 const DownloadSink& file,
-                                                 const std::optional<std::string>& etag);
+  [[nodiscard]] mirror::FileResult<void> resume(const std::string& target, std::uint64_t size,
+                                                const DownloadSink& file,
+                                                const std::optional<std::string>& etag);
   [[nodiscard]] Result<void> read_body(std::string& body);
-  [[nodiscard]] mirror::ModelError refusal(const MirrorHead& head);
+  [[nodiscard]] mirror::FileError refusal(const MirrorHead& head);
   /// Counts a failure and waits before the next attempt; false if there is to be none.
   [[nodiscard]] bool backs_off(unsigned failures_max);
   [[nodiscard]] bool sleeps(Duration duration) const;

@@ -8,6 +8,8 @@
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "trees/file_error.hpp"
+#include "trees/file_names.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
@@ -25,7 +27,7 @@ namespace waggle::cli {
 namespace {
 
 using LoadClock = std::chrono::steady_clock;
-using mirror::ModelResult;
+using mirror::FileResult;
 
 constexpr std::size_t load_objects_default = 100;
 /// An odd size, so that the segments of one large object differ.
@@ -104,18 +106,18 @@ class ObjectLoad {
     randombytes_buf_deterministic(pattern_.data(), pattern_.size(), seed.data());
   }
 
-  ModelResult<void> prepare() {
+  FileResult<void> prepare() {
     auto done = options_.reads_existing ? list() : create();
     if (!done || !options_.warms_up) return done;
     return for_each("warming up", read_, [](MirrorClient& client, const LoadObject& object) {
       std::uint64_t size = 0;
       const auto count = [&](ByteView bytes) {
         size += bytes.size();
-        return ModelResult<void>();
+        return FileResult<void>();
       };
       const auto restart = [&] {
         size = 0;
-        return ModelResult<void>();
+        return FileResult<void>();
       };
       return client.download(object.target, object.size, {[&] { return size; }, count, restart});
     });
@@ -147,7 +149,7 @@ class ObjectLoad {
             {"put", load_figures(std::move(all.put), seconds)}};
   }
 
-  ModelResult<void> clean_up() {
+  FileResult<void> clean_up() {
     if (options_.keeps) return {};
     forget_interruption();
     read_.insert(read_.end(), written_.begin(), written_.end());
@@ -158,8 +160,8 @@ class ObjectLoad {
     if (done && has_made_bucket_)
       done = without_answer(MirrorClient(access_, progress_).call({"DELETE", target_of("")}));
     if (done) return done;
-    return mirror::ModelError{fmt::format("cannot delete s3://{}/{}: {}", options_.bucket,
-                                          options_.prefix, done.error().message)};
+    return mirror::FileError{fmt::format("cannot delete s3://{}/{}: {}", options_.bucket,
+                                         options_.prefix, done.error().message)};
   }
 
  private:
@@ -168,7 +170,7 @@ class ObjectLoad {
     LoadTally put;
   };
 
-  static ModelResult<void> without_answer(const ModelResult<MirrorDocument>& answer) {
+  static FileResult<void> without_answer(const FileResult<MirrorDocument>& answer) {
     if (!answer) return answer.error();
     return {};
   }
@@ -177,13 +179,13 @@ class ObjectLoad {
     return mirror::s3::encode_target({options_.bucket, key}, {});
   }
 
-  ModelResult<void> for_each(
+  FileResult<void> for_each(
       const char* label, std::vector<LoadObject>& objects,
-      const std::function<ModelResult<void>(MirrorClient&, LoadObject&)>& request) {
+      const std::function<FileResult<void>(MirrorClient&, LoadObject&)>& request) {
     progress_.begin({label, 0, objects.size(), "objects"});
     std::atomic<std::size_t> next = 0;
     return run_clients(access_, progress_, options_.workers,
-                       [&](MirrorClient& client) -> ModelResult<Step> {
+                       [&](MirrorClient& client) -> FileResult<Step> {
                          const std::size_t index = next++;
                          if (index >= objects.size()) return Step::end;
                          if (const auto done = request(client, objects[index]); !done)
@@ -193,7 +195,7 @@ class ObjectLoad {
                        });
   }
 
-  ModelResult<void> list() {
+  FileResult<void> list() {
     MirrorClient client(access_, progress_, is_interrupted);
     const std::size_t count_max = options_.objects == 0 ? bench_objects_max : options_.objects;
     auto listed = list_objects(client, {options_.bucket, options_.prefix}, [&](const auto& object) {
@@ -201,11 +203,11 @@ class ObjectLoad {
       return read_.size() < count_max;
     });
     if (listed && read_.empty())
-      return mirror::ModelError{"the bucket has no object to read; check --bucket and --prefix"};
+      return mirror::FileError{"the bucket has no object to read; check --bucket and --prefix"};
     return listed;
   }
 
-  ModelResult<void> make_bucket() {
+  FileResult<void> make_bucket() {
     const auto head = MirrorConnection(access_, is_interrupted).request({"HEAD", target_of("")});
     // Credentials may allow writing without this HEAD.
     if (head && head->status != 404) return {};
@@ -221,7 +223,7 @@ class ObjectLoad {
   }
 
   /// PUTs go to keys of their own, so that every GET can be checked by its size.
-  ModelResult<void> create() {
+  FileResult<void> create() {
     if (auto made = make_bucket(); !made) return made;
     LoadBodies sizes(pattern_);
     for (std::size_t i = 0; options_.put_percent < 100 && i < options_.objects; ++i) {
@@ -297,7 +299,7 @@ bool print_load_report(const Options& options, const nlohmann::ordered_json& rep
   return is_clean;
 }
 
-bool load_step_succeeded(const ModelResult<void>& result) {
+bool load_step_succeeded(const FileResult<void>& result) {
   if (!result) print_error(result.error().message);
   return result.has_value();
 }

@@ -7,6 +7,8 @@
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "trees/file_error.hpp"
+#include "trees/file_names.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -25,8 +27,8 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelError;
-using mirror::ModelResult;
+using mirror::FileError;
+using mirror::FileResult;
 
 struct UploadPart {
   std::uint64_t number = 0;  ///< from 1; 0: there are no more parts
@@ -48,7 +50,7 @@ class PartReader {
     if (size_) part_bytes_ = std::max(part_bytes_, ((*size_ - 1) / put_parts_max) + 1);
   }
 
-  ModelResult<UploadPart> next() {
+  FileResult<UploadPart> next() {
     if (has_ended_) return UploadPart();
     UploadPart part{++count_};
     if (size_) {
@@ -59,7 +61,7 @@ class PartReader {
     }
     if (part.body().size() == 0 && count_ > 1) return UploadPart();
     if (count_ > put_parts_max)
-      return ModelError{"the input has more parts than the limit of 10000; raise --part-size"};
+      return FileError{"the input has more parts than the limit of 10000; raise --part-size"};
     offset_ += part.body().size();
     part.is_last = has_ended_;
     return part;
@@ -76,7 +78,7 @@ class PartReader {
   }
 
  private:
-  ModelResult<void> read_pipe(Bytes& bytes) {
+  FileResult<void> read_pipe(Bytes& bytes) {
     Bytes piece(256 * limits::KiB);
     bytes.reserve(part_bytes_);
     while (bytes.size() < part_bytes_ && !has_ended_ && !is_interrupted()) {
@@ -86,12 +88,12 @@ class PartReader {
           ::read(input_.get(), piece.data(),
                  std::min<std::uint64_t>(piece.size(), part_bytes_ - bytes.size()));
       if (count < 0 && (errno == EINTR || errno == EAGAIN)) continue;
-      if (count < 0) return ModelError{"cannot read the input: " + last_system_error().message()};
+      if (count < 0) return FileError{"cannot read the input: " + last_system_error().message()};
       bytes.insert(bytes.end(), piece.begin(), piece.begin() + count);
       has_ended_ = count == 0;
     }
     // Ctrl-C also ends the program that writes, which looks like the end of its output.
-    if (is_interrupted()) return ModelError{"interrupted"};
+    if (is_interrupted()) return FileError{"interrupted"};
     return {};
   }
 
@@ -104,16 +106,16 @@ class PartReader {
   bool has_ended_ = false;
 };
 
-ModelResult<PartReader> open_upload_input(const PutOptions& put) {
+FileResult<PartReader> open_upload_input(const PutOptions& put) {
   Descriptor input(put.file == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
                                    : ::open(put.file.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat status {};
   if (!input.is_open() || ::fstat(input.get(), &status) != 0) {
     const std::string why = last_system_error().message();
-    return ModelError{"cannot read " + mirror::quote_name(put.file) + ": " + why};
+    return FileError{"cannot read " + mirror::quote_name(put.file) + ": " + why};
   }
   if (S_ISDIR(status.st_mode))
-    return ModelError{mirror::quote_name(put.file) + " is a directory; put uploads one file"};
+    return FileError{mirror::quote_name(put.file) + " is a directory; put uploads one file"};
   return PartReader(std::move(input), status, put.part_bytes);
 }
 
@@ -133,7 +135,7 @@ class Upload {
         progress_(progress),
         client_(access, progress_, is_interrupted) {}
 
-  ModelResult<void> run() {
+  FileResult<void> run() {
     progress_.set_totals(parts_.size().value_or(0), 1);
     auto first = parts_.next();
     if (!first) return first.error();
@@ -147,7 +149,7 @@ class Upload {
     const auto begun = client_.call({"POST", target({{"uploads", ""}})});
     if (!begun) return begun.error();
     id_ = upload_answer_field(begun->body, "UploadId");
-    if (id_.empty()) return ModelError{client_.access().shown() + " is not an S3 server"};
+    if (id_.empty()) return FileError{client_.access().shown() + " is not an S3 server"};
     auto sent = send_parts();
     if (!sent)
       static_cast<void>(
@@ -173,29 +175,29 @@ class Upload {
     return body;
   }
 
-  ModelResult<void> send_parts() {
+  FileResult<void> send_parts() {
     const auto sent = run_clients(client_.access(), progress_, jobs_,
                                   [this](MirrorClient& client) { return send_part(client); });
     if (!sent) return sent.error();
     if (parts_.was_modified())
-      return ModelError{"the file was changed during the upload; try again"};
+      return FileError{"the file was changed during the upload; try again"};
     const std::string list = part_list();
     const auto done = client_.call({"POST", target({{"uploadId", id_}}), {}, {{as_bytes(list)}}});
     if (!done) return done.error();
     // S3 may report this failure after the status 200.
     const std::string problem = mirror::s3::describe_error_xml(done->body);
-    if (!problem.empty()) return ModelError{mirror::quote_name(problem)};
+    if (!problem.empty()) return FileError{mirror::quote_name(problem)};
     etag_ = upload_answer_field(done->body, "ETag");
     return {};
   }
 
-  ModelResult<UploadPart> take_part() {
+  FileResult<UploadPart> take_part() {
     const std::scoped_lock lock(parts_mutex_);
     if (first_.number != 0) return std::exchange(first_, {});
     return parts_.next();
   }
 
-  ModelResult<Step> send_part(MirrorClient& client) {
+  FileResult<Step> send_part(MirrorClient& client) {
     const auto part = take_part();
     if (!part) return part.error();
     if (part->number == 0) return Step::end;
@@ -235,8 +237,8 @@ class Upload {
   std::map<std::uint64_t, std::string> etags_;  ///< by part number
 };
 
-ModelResult<void> put_object(const Options& options, const PutOptions& put,
-                             const mirror::ObjectReference& object) {
+FileResult<void> put_object(const Options& options, const PutOptions& put,
+                            const mirror::ObjectReference& object) {
   auto parts = open_upload_input(put);
   if (!parts) return parts.error();
   GetOptions where;
@@ -258,7 +260,7 @@ ModelResult<void> put_object(const Options& options, const PutOptions& put,
           "objects.buckets",
           node->access.shown(), object.bucket);
     }
-    return ModelError{message};
+    return FileError{message};
   }
   std::string etag = upload.etag();
   std::erase(etag, '"');

@@ -7,7 +7,7 @@
 
 namespace waggle::cli {
 
-mirror::ModelResult<void> list_objects(
+mirror::FileResult<void> list_objects(
     MirrorClient& client, const mirror::s3::ObjectName& prefix,
     const std::function<bool(const mirror::s3::ListedObject&)>& take) {
   for (std::string token;;) {
@@ -17,7 +17,7 @@ mirror::ModelResult<void> list_objects(
     if (!page) return page.error();
     const auto listing = mirror::s3::parse_listing(page->body);
     if (!listing || (!token.empty() && listing->next_token == token))
-      return mirror::ModelError{client.access().shown() + " does not answer with an S3 listing"};
+      return mirror::FileError{client.access().shown() + " does not answer with an S3 listing"};
     for (const mirror::s3::ListedObject& object : listing->objects) {
       if (!take(object)) return {};
     }
@@ -26,10 +26,10 @@ mirror::ModelResult<void> list_objects(
   }
 }
 
-mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& progress,
-                                      unsigned count, const ClientStep& step) {
+mirror::FileResult<void> run_clients(const MirrorAccess& access, Progress& progress, unsigned count,
+                                     const ClientStep& step) {
   std::atomic<bool> has_failed = false;
-  mirror::ModelError failure;
+  mirror::FileError failure;
   const auto must_stop = [&] { return has_failed || is_interrupted(); };
   const auto work = [&] {
     MirrorClient client(access, progress, must_stop);
@@ -42,7 +42,7 @@ mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& prog
   std::vector<std::future<void>> workers;
   while (workers.size() < count) workers.push_back(std::async(std::launch::async, work));
   for (std::future<void>& worker : workers) worker.get();
-  if (is_interrupted()) return mirror::ModelError{"interrupted"};
+  if (is_interrupted()) return mirror::FileError{"interrupted"};
   if (has_failed) return failure;
   return {};
 }

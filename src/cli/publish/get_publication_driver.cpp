@@ -13,6 +13,7 @@
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"
 #include "naming/publication_name.hpp"
+#include "trees/file_error.hpp"
 #include "trees/mount_point_driver.hpp"
 #include "trees/tree_writer_driver.hpp"
 
@@ -26,7 +27,7 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelResult;
+using mirror::FileResult;
 using GetResult = std::optional<nlohmann::ordered_json>;
 
 /// 25 s in all, as for the other sources.
@@ -43,7 +44,7 @@ bool has_no_files(const std::string& directory) {
   return std::filesystem::is_empty(directory, error) || error;
 }
 
-ModelResult<void> copy_tree(const std::string& path, mirror::TreeWriter& writer) {
+FileResult<void> copy_tree(const std::string& path, mirror::TreeWriter& writer) {
   const auto tree = LocalTree::scan(path, {LinkRules::Mode::keep});
   if (!tree) return tree.error();
   struct stat status {};
@@ -109,7 +110,7 @@ GetResult receive_publication(const Options& options, const GetOptions& get,
   for (const std::string& glob : get.filter.exclude)
     target += "&exclude=" + mirror::encode_component(glob);
   std::optional<TreeReceiver> receiver;
-  ModelResult<void> written;
+  FileResult<void> written;
   const auto stream = [&](bool has_data) {
     const auto take = [&](std::string_view bytes) {
       if (!receiver) receiver.emplace(*writer, progress);

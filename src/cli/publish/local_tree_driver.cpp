@@ -1,7 +1,9 @@
 // A write changes a file's ctime, which no user can set back.
 #include "cli/publish/local_tree_driver.hpp"
 
+#include "trees/file_filter.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 #include "trees/tree_writer_driver.hpp"
 
 #include <fcntl.h>
@@ -14,8 +16,8 @@
 namespace waggle::cli {
 namespace {
 
-using mirror::ModelError;
-using mirror::ModelResult;
+using mirror::FileError;
+using mirror::FileResult;
 using mirror::TreeEntry;
 using mirror::TreeManifest;
 
@@ -29,7 +31,7 @@ std::array<std::int64_t, 6> tree_stamp_of(const struct stat& status) {
           status.st_ctim.tv_nsec};
 }
 
-ModelError tree_read_error(const std::string& path, int number = errno) {
+FileError tree_read_error(const std::string& path, int number = errno) {
   return {"cannot read " + mirror::quote_name(path) + ": " +
           std::generic_category().message(number)};
 }
@@ -51,14 +53,14 @@ LinkRules::Target link_target_at(const std::string& path) {
 
 }  // namespace
 
-ModelError LocalTree::changed(const std::string& relative) const {
+FileError LocalTree::changed(const std::string& relative) const {
   return {mirror::quote_name(full_path(relative)) +
           " changed while it was being read; run the command again when its writer has finished, "
           "or use --exclude"};
 }
 
-ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules,
-                                       std::vector<std::string> exclude) {
+FileResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules,
+                                      std::vector<std::string> exclude) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return tree_read_error(path);
   LocalTree tree;
@@ -78,7 +80,7 @@ ModelResult<LocalTree> LocalTree::scan(const std::string& path, LinkRules rules,
   return tree;
 }
 
-ModelResult<void> LocalTree::add_children(const std::string& prefix) {
+FileResult<void> LocalTree::add_children(const std::string& prefix) {
   std::error_code error;
   for (std::filesystem::directory_iterator child(full_path(prefix), error), end;
        !error && child != end; child.increment(error)) {
@@ -86,7 +88,7 @@ ModelResult<void> LocalTree::add_children(const std::string& prefix) {
     if (name.starts_with('.') && name.find(mirror::staging_mark) != std::string::npos) continue;
     if (auto added = add(prefix + name); !added) return added;
   }
-  return error ? tree_read_error(full_path(prefix), error.value()) : ModelResult<void>();
+  return error ? tree_read_error(full_path(prefix), error.value()) : FileResult<void>();
 }
 
 std::vector<std::string> LocalTree::links(LinkRules::Action action) const {
@@ -110,11 +112,11 @@ LinkRules::Action LocalTree::judge_link(const std::string& relative) const {
   return rules_.action_for(reach, [&] { return link_target_at(full_path(relative)); });
 }
 
-ModelResult<void> LocalTree::check_followable(const std::string& relative) const {
+FileResult<void> LocalTree::check_followable(const std::string& relative) const {
   namespace fs = std::filesystem;
   const auto refusal = [&](const std::string& cause) {
-    return ModelError{"cannot follow the link " + mirror::quote_name(full_path(relative)) + ": " +
-                      cause + "; remove it, or publish without --links follow"};
+    return FileError{"cannot follow the link " + mirror::quote_name(full_path(relative)) + ": " +
+                     cause + "; remove it, or publish without --links follow"};
   };
   std::error_code error;
   const std::string target = fs::canonical(full_path(relative), error) / "";
@@ -134,7 +136,7 @@ bool LocalTree::is_excluded(const std::string& relative) {
     for (const std::string_view top : {"./", "/", "**/"}) {
       if (rest.starts_with(top)) rest.remove_prefix(top.size());
     }
-    return !mirror::ModelFilter{{}, {glob, std::string(rest)}}.accepts(relative);
+    return !mirror::FileFilter{{}, {glob, std::string(rest)}}.accepts(relative);
   };
   if (std::ranges::none_of(exclude_, matches)) return false;
   std::erase_if(unused_globs_, matches);
@@ -169,14 +171,14 @@ bool LocalTree::has_same_bytes(const TreeEntry& entry) const {
   return file && mirror::read_pieces(file->get(), {}, take) && again.value() == known->second;
 }
 
-ModelResult<void> LocalTree::add(const std::string& relative) {
+FileResult<void> LocalTree::add(const std::string& relative) {
   if (is_excluded(relative)) return {};
   const std::string path = full_path(relative);
   if (outline_.entries.size() == TreeManifest::entries_max)
-    return ModelError{mirror::quote_name(root_) +
-                      " has more than the limit of 500000 entries; publish an archive"};
+    return FileError{mirror::quote_name(root_) +
+                     " has more than the limit of 500000 entries; publish an archive"};
   if (relative.size() > TreeManifest::path_bytes_max)
-    return ModelError{mirror::quote_name(path) + " is longer than the limit of 3072 bytes"};
+    return FileError{mirror::quote_name(path) + " is longer than the limit of 3072 bytes"};
   struct stat status {};
   if (::fstatat(AT_FDCWD, path.c_str(), &status, is_file_ ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
     return tree_read_error(path);
@@ -196,14 +198,14 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
     entry.size = static_cast<std::uint64_t>(status.st_size);
     entry.modified_seconds = static_cast<std::uint64_t>(std::max<std::int64_t>(status.st_mtime, 0));
     if (entry.size > limits::blob_bytes_max)
-      return ModelError{mirror::quote_name(path) + " is larger than the limit of 1 TiB"};
+      return FileError{mirror::quote_name(path) + " is larger than the limit of 1 TiB"};
   } else if (S_ISLNK(status.st_mode)) {
     std::error_code error;
     entry.kind = TreeEntry::Kind::link;
     entry.target = std::filesystem::read_symlink(path, error);
     if (error) return changed(relative);
   } else if (!S_ISDIR(status.st_mode)) {
-    return ModelError{
+    return FileError{
         mirror::quote_name(path) +
         " is a device, a pipe or a socket, which cannot be published; leave it out with --exclude"};
   }
@@ -212,7 +214,7 @@ ModelResult<void> LocalTree::add(const std::string& relative) {
   return {};
 }
 
-ModelResult<Descriptor> LocalTree::open(const TreeEntry& entry) const {
+FileResult<Descriptor> LocalTree::open(const TreeEntry& entry) const {
   Descriptor file(::open(full_path(entry.path).c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat status {};
   if (!file.is_open() || ::fstat(file.get(), &status) != 0)
@@ -230,7 +232,7 @@ bool LocalTree::is_empty(const TreeEntry& entry) const {
   return !file || ::read(file->get(), &byte, 1) <= 0;
 }
 
-ModelResult<ByteView> LocalTree::read() {
+FileResult<ByteView> LocalTree::read() {
   // On a slow file system, many small files must not look like a stall.
   constexpr std::size_t entries_at_once = 64;
   buffer_.resize(limits::MiB);
@@ -264,7 +266,7 @@ ModelResult<ByteView> LocalTree::read() {
   return ByteView(buffer_).first(filled);
 }
 
-ModelResult<void> LocalTree::check_unchanged() const {
+FileResult<void> LocalTree::check_unchanged() const {
   const auto now = scan(root_, rules_, exclude_);
   if (!now) return now.error();
   // A new hard link changes only the ctime.

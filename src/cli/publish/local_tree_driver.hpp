@@ -3,6 +3,7 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "cli/publish/link_rules.hpp"
+#include "trees/file_error.hpp"
 #include "trees/tree_manifest.hpp"
 
 #include <sys/stat.h>
@@ -30,8 +31,8 @@ class StreamChecksum {
 class LocalTree {
  public:
   /// Always follows a link that is the path itself. A file becomes a tree of one entry.
-  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path, LinkRules rules,
-                                                           std::vector<std::string> exclude = {});
+  [[nodiscard]] static mirror::FileResult<LocalTree> scan(const std::string& path, LinkRules rules,
+                                                          std::vector<std::string> exclude = {});
 
   [[nodiscard]] const mirror::TreeManifest& outline() const { return outline_; }
   /// The paths of the links that were treated so, sorted.
@@ -42,9 +43,9 @@ class LocalTree {
   [[nodiscard]] const std::vector<std::string>& closed() const { return closed_; }
   [[nodiscard]] const std::vector<std::string>& unused_globs() const { return unused_globs_; }
   /// Fails if it is not the file that was scanned.
-  [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
+  [[nodiscard]] mirror::FileResult<Descriptor> open(const mirror::TreeEntry& entry) const;
   /// The next bytes of all files in order; empty at the end. Valid until the next call.
-  [[nodiscard]] mirror::ModelResult<ByteView> read();
+  [[nodiscard]] mirror::FileResult<ByteView> read();
   /// Makes read() begin with the first file.
   void rewind() {
     next_ = 0;
@@ -53,7 +54,7 @@ class LocalTree {
     checksums_.clear();
   }
   /// Scans again, and names the first difference.
-  [[nodiscard]] mirror::ModelResult<void> check_unchanged() const;
+  [[nodiscard]] mirror::FileResult<void> check_unchanged() const;
 
  private:
   /// Inode, size, and the times of modification and change.
@@ -62,18 +63,18 @@ class LocalTree {
   [[nodiscard]] std::string full_path(const std::string& relative) const {
     return is_file_ ? root_ : root_ + "/" + relative;
   }
-  [[nodiscard]] mirror::ModelResult<void> add(const std::string& relative);
-  [[nodiscard]] mirror::ModelResult<void> add_children(const std::string& prefix);
+  [[nodiscard]] mirror::FileResult<void> add(const std::string& relative);
+  [[nodiscard]] mirror::FileResult<void> add_children(const std::string& prefix);
   [[nodiscard]] LinkRules::Action judge_link(const std::string& relative) const;
   /// Fails if the link leads nowhere, or to a directory from which the scan would come back to it.
-  [[nodiscard]] mirror::ModelResult<void> check_followable(const std::string& relative) const;
+  [[nodiscard]] mirror::FileResult<void> check_followable(const std::string& relative) const;
   [[nodiscard]] bool is_excluded(const std::string& relative);
   [[nodiscard]] bool is_left_out(const std::string& relative, const struct stat& status);
   /// Reads the file again.
   [[nodiscard]] bool has_same_bytes(const mirror::TreeEntry& entry) const;
   /// Files of /proc have content although their size is 0.
   [[nodiscard]] bool is_empty(const mirror::TreeEntry& entry) const;
-  [[nodiscard]] mirror::ModelError changed(const std::string& relative) const;
+  [[nodiscard]] mirror::FileError changed(const std::string& relative) const;
 
   std::string root_;
   LinkRules rules_;

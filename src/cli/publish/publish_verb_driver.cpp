@@ -12,7 +12,9 @@
 #include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "naming/publication_name.hpp"
+#include "trees/file_error.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
@@ -71,8 +73,8 @@ std::optional<nlohmann::ordered_json> upload_tree(const Options& options, const 
   return publication;
 }
 
-mirror::ModelResult<LocalTree> scan_with_progress(const Options& options,
-                                                  const PublishOptions& publish) {
+mirror::FileResult<LocalTree> scan_with_progress(const Options& options,
+                                                 const PublishOptions& publish) {
   const Progress progress(options, "listing " + printable_text(publish.path));
   LinkRules rules{.is_public = publish.is_public};
   if (publish.links == "keep") rules.mode = LinkRules::Mode::keep;

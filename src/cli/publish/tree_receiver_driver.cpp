@@ -9,7 +9,7 @@ namespace waggle::cli {
 
 namespace {
 
-mirror::ModelError malformed_stream() {
+mirror::FileError malformed_stream() {
   return {"waggled's answer is malformed; use a `waggle` of waggled's version"};
 }
 
@@ -41,7 +41,7 @@ std::string TreeReceiver::skipped() const {
   return skip;
 }
 
-mirror::ModelResult<void> TreeReceiver::take(ByteView bytes) {
+mirror::FileResult<void> TreeReceiver::take(ByteView bytes) {
   using mirror::TreeFrame;
   while (!bytes.empty()) {
     const std::size_t wanted = frame_ ? frame_->size : TreeFrame::head_bytes - buffer_.size();
@@ -65,7 +65,7 @@ mirror::ModelResult<void> TreeReceiver::take(ByteView bytes) {
   return {};
 }
 
-mirror::ModelResult<void> TreeReceiver::write(std::uint32_t number, ByteView bytes) {
+mirror::FileResult<void> TreeReceiver::write(std::uint32_t number, ByteView bytes) {
   const auto blob = blobs_.find(number);
   if (blob == blobs_.end()) return malformed_stream();
   blob->second.received_bytes += bytes.size();
@@ -78,7 +78,7 @@ mirror::ModelResult<void> TreeReceiver::write(std::uint32_t number, ByteView byt
   return {};
 }
 
-mirror::ModelResult<void> TreeReceiver::end_frame(const mirror::TreeFrame& frame) {
+mirror::FileResult<void> TreeReceiver::end_frame(const mirror::TreeFrame& frame) {
   using Kind = mirror::TreeFrame::Kind;
   if (frame.kind == Kind::manifest) return read_manifest(frame.number == 1);
   if (frame.kind == Kind::end) result_ = as_text(buffer_);
@@ -94,7 +94,7 @@ mirror::ModelResult<void> TreeReceiver::end_frame(const mirror::TreeFrame& frame
   return {};
 }
 
-mirror::ModelResult<void> TreeReceiver::read_manifest(bool is_public) {
+mirror::FileResult<void> TreeReceiver::read_manifest(bool is_public) {
   const auto manifest = mirror::TreeManifest::decode(as_text(buffer_));
   if (!manifest) return malformed_stream();
   const std::string prefix = mirror::SkippedBlobs::prefix_of(buffer_, is_public);
@@ -113,7 +113,7 @@ mirror::ModelResult<void> TreeReceiver::read_manifest(bool is_public) {
   return {};
 }
 
-mirror::ModelResult<void> TreeReceiver::publish() {
+mirror::FileResult<void> TreeReceiver::publish() {
   if (blobs_.size() != files_.size()) return malformed_stream();
   for (const auto& [number, blob] : blobs_) {
     if (!blob.files.is_complete()) return blob.failure.value_or(malformed_stream());

@@ -3,6 +3,7 @@
 
 #include "cli/terminal/progress_driver.hpp"
 #include "trees/blob_files_driver.hpp"
+#include "trees/file_error.hpp"
 #include "trees/tree_frame.hpp"
 
 #include <map>
@@ -18,26 +19,26 @@ class TreeReceiver {
   /// A new stream begins. @param has_data  false: it only shows what is missing
   void restart(bool has_data);
   /// Takes the next bytes of the stream.
-  [[nodiscard]] mirror::ModelResult<void> take(ByteView bytes);
+  [[nodiscard]] mirror::FileResult<void> take(ByteView bytes);
   /// The JSON of the last frame; empty until that has arrived.
   [[nodiscard]] const std::string& result() const { return result_; }
   /// For the next request; see mirror::SkippedBlobs.
   [[nodiscard]] std::string skipped() const;
   [[nodiscard]] bool is_complete() const;
   /// Moves the files into the target. Fails if one is missing.
-  [[nodiscard]] mirror::ModelResult<void> publish();
+  [[nodiscard]] mirror::FileResult<void> publish();
 
  private:
   struct Blob {
     mirror::BlobFiles files;
     std::uint64_t received_bytes = 0;
-    std::optional<mirror::ModelError> failure{};
+    std::optional<mirror::FileError> failure{};
   };
 
   [[nodiscard]] bool has(std::uint32_t number) const;
-  [[nodiscard]] mirror::ModelResult<void> write(std::uint32_t number, ByteView bytes);
-  [[nodiscard]] mirror::ModelResult<void> end_frame(const mirror::TreeFrame& frame);
-  [[nodiscard]] mirror::ModelResult<void> read_manifest(bool is_public);
+  [[nodiscard]] mirror::FileResult<void> write(std::uint32_t number, ByteView bytes);
+  [[nodiscard]] mirror::FileResult<void> end_frame(const mirror::TreeFrame& frame);
+  [[nodiscard]] mirror::FileResult<void> read_manifest(bool is_public);
 
   mirror::TreeWriter& writer_;
   Progress& progress_;

@@ -100,7 +100,7 @@ std::string no_room_problem(std::uint64_t size, std::uint64_t room) {
 
 }  // namespace
 
-NetBench::NetBench(asio::any_io_executor executor, const OperatorRoutes::Deps& deps)
+NetBench::NetBench(asio::any_io_executor executor, const OperatorDeps& deps)
     : executor_(std::move(executor)), deps_(deps) {}
 
 ops::CommandStart NetBench::start(std::uint64_t size, const std::optional<NodeSelector>& selector) {

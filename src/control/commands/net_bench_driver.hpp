@@ -5,7 +5,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "content/blob_writer.hpp"
-#include "control/routes/operator_routes_driver.hpp"
+#include "control/commands/operator_deps.hpp"
 #include "ops/commands.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -49,7 +49,7 @@ class NetBench {
   /// A run that nobody polls for this long has lost its operator, and is canceled.
   static constexpr Duration unpolled_time_max = std::chrono::seconds(3);
 
-  NetBench(boost::asio::any_io_executor executor, const OperatorRoutes::Deps& deps);
+  NetBench(boost::asio::any_io_executor executor, const OperatorDeps& deps);
 
   /// @param selector  nullopt: a few members, from different zones if possible
   /// @pre bytes_min <= size <= bytes_max
@@ -71,7 +71,7 @@ class NetBench {
   boost::asio::awaitable<void> measure(NetBenchRun::Target* target, ops::NodeCommand command);
 
   boost::asio::any_io_executor executor_;
-  OperatorRoutes::Deps deps_;
+  OperatorDeps deps_;
   std::optional<NetBenchRun> run_;
   TimePoint polled_at_{};
   /// Keeps the blob from eviction. Owned here, because a coroutine may outlive the cache.

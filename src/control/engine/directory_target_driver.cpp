@@ -3,6 +3,7 @@
 #include "base/io/async_driver.hpp"
 #include "control/engine/job_target_driver.hpp"
 #include "trees/blob_files_driver.hpp"
+#include "trees/file_error.hpp"
 
 #include <boost/asio/thread_pool.hpp>
 
@@ -23,7 +24,7 @@ class DirectoryTarget final : public JobTarget {
     options_.rights = tree->sole_reader ? mirror::TreeRights{0700, true, tree->sole_reader}
                                         : mirror::TreeRights::world_readable();
     std::string warning;
-    const Work work = [&]() -> mirror::ModelResult<void> {
+    const Work work = [&]() -> mirror::FileResult<void> {
       auto opened = mirror::TreeWriter::open_below(directory_.root, directory_.relative, options_);
       if (!opened) return opened.error();
       writer_ = std::make_unique<mirror::TreeWriter>(std::move(*opened));
@@ -42,7 +43,7 @@ class DirectoryTarget final : public JobTarget {
   JobStep begin(std::size_t file, std::vector<mirror::PlacedFile> placed) override {
     File& slot = files_[file];
     slot.placed = std::move(placed);
-    return on_worker([this, &slot]() -> mirror::ModelResult<void> {
+    return on_worker([this, &slot]() -> mirror::FileResult<void> {
       slot.open.reset();
       auto opened = mirror::BlobFiles::open(*writer_, slot.placed);
       if (!opened) return opened.error();
@@ -74,7 +75,7 @@ class DirectoryTarget final : public JobTarget {
         WAGGLE_ASSERT(!is_complete || !file.open);
         for (mirror::PlacedFile& placed : file.placed) entries.push_back(std::move(placed.file));
       }
-      return is_complete ? writer->publish(entries) : mirror::ModelResult<void>();
+      return is_complete ? writer->publish(entries) : mirror::FileResult<void>();
     });
   }
 
@@ -82,14 +83,14 @@ class DirectoryTarget final : public JobTarget {
 
  private:
   static constexpr std::size_t thread_count = 4;
-  using Work = std::function<mirror::ModelResult<void>()>;
+  using Work = std::function<mirror::FileResult<void>()>;
   struct File {
     std::vector<mirror::PlacedFile> placed;
     std::unique_ptr<mirror::BlobFiles> open;  ///< null once all of them are staged
   };
 
   JobStep on_worker(Work work) {
-    mirror::ModelResult<void> result;
+    mirror::FileResult<void> result;
     const std::function<bool()> run = [&] { return (result = work()).has_value(); };
     co_await run_blocking(threads_.get_executor(), run);
     if (result) co_return std::nullopt;

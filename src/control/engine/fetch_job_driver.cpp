@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "control/engine/snapshot_builder_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
+#include "control/snapshots/room_problem.hpp"
 #include "node/core/core_loop_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>

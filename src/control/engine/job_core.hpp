@@ -15,10 +15,6 @@ namespace waggle::node {
 
 class Inventory;
 
-/// For the user, when `bytes` more do not fit into the quota or onto the disk.
-[[nodiscard]] std::string room_problem(const Inventory& inventory, std::uint64_t bytes,
-                                       std::uint64_t tree_bytes = 0);
-
 /// A job fetches in rounds: one for each name, and all once more after damage. A round is add() for
 /// each file, admit(), start(), and attempts until is_idle(). Holds last through all rounds. After
 /// each input, drain poll_file() and read poll_timeout().

@@ -56,15 +56,6 @@ bool needs_own_credentials(const ops::NodeCommand& command, const Config& config
   return config.mirror.access != "open" || config.mirror.bind.empty();
 }
 
-std::optional<std::uint32_t> sole_reader_of(const Volume& volume) {
-  for (const SnapshotPtr& snapshot : volume.snapshots) {
-    const auto publication = Publication::of(*snapshot);
-    if (publication ? publication->is_public : snapshot->scope == "public") continue;
-    return publication ? publication->owner : volume.record.user;
-  }
-  return std::nullopt;
-}
-
 void UserUsage::add(const Snapshot& snapshot) {
   for (const auto* entries : {&snapshot.files, &snapshot.parts}) {
     for (const SnapshotEntry& entry : *entries) {

@@ -19,8 +19,6 @@ inline constexpr std::size_t user_volumes_max = 256;
 [[nodiscard]] std::string user_problem(const ops::NodeCommand& command, const Config& config);
 /// A user gets the node's credentials only where an anonymous client of the node's ports does.
 [[nodiscard]] bool needs_own_credentials(const ops::NodeCommand& command, const Config& config);
-/// The only user beside root and waggled's who may read the volume; nullopt: everybody.
-[[nodiscard]] std::optional<std::uint32_t> sole_reader_of(const Volume& volume);
 
 /// Adds up what one user holds on this node. A blob counts once, and so do the copied files of a
 /// version.

@@ -4,12 +4,12 @@
 #include "control/engine/job_table.hpp"
 #include "control/snapshots/mount_request.hpp"
 #include "control/snapshots/warm_directory.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_filter.hpp"
 
 namespace waggle::node {
 
 struct WarmOptions {
-  mirror::ModelFilter filter;
+  mirror::FileFilter filter;
   bool pin = false;
   std::optional<WarmDirectory> to{};
   std::optional<MountRequest> mount{};

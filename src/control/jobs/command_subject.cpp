@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "config/config_value.hpp"
 #include "control/snapshots/volume_table.hpp"
+#include "trees/file_names.hpp"
 
 #include <algorithm>
 #include <set>

@@ -12,6 +12,7 @@
 #include "control/jobs/pause_control_driver.hpp"
 #include "control/jobs/removal_driver.hpp"
 #include "control/snapshots/local_versions.hpp"
+#include "control/snapshots/room_problem.hpp"
 #include "control/sources/images/image_jobs_driver.hpp"
 #include "control/sources/models/model_job_driver.hpp"
 #include "control/sources/objects/object_source_driver.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cache/pin_table.hpp"
-#include "control/reports/node_report.hpp"
+#include "control/snapshots/name_row.hpp"
 #include "control/snapshots/snapshot.hpp"
 #include "naming/content_name.hpp"
 

@@ -9,6 +9,7 @@
 #include "control/snapshots/snapshots_driver.hpp"
 #include "control/sources/publications/publication_names_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <utility>
 #include <vector>

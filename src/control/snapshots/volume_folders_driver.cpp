@@ -1,8 +1,6 @@
 // A tree stops hashing when waggled stops.
 #include "control/snapshots/volume_folders_driver.hpp"
 
-#include "control/engine/user_rules.hpp"
-
 #include <filesystem>
 
 namespace waggle::node {

@@ -4,6 +4,7 @@
 
 #include "base/files/json_text.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_names.hpp"
 
 #include <nlohmann/json.hpp>
 

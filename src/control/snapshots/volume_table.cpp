@@ -50,6 +50,15 @@ std::string volume_prefix_of(const std::string& cluster, const std::string& node
   return sha256_of(as_bytes(cluster + "\n" + node)).hex().substr(0, 8);
 }
 
+std::optional<std::uint32_t> sole_reader_of(const Volume& volume) {
+  for (const SnapshotPtr& snapshot : volume.snapshots) {
+    const auto publication = Publication::of(*snapshot);
+    if (publication ? publication->is_public : snapshot->scope == "public") continue;
+    return publication ? publication->owner : volume.record.user;
+  }
+  return std::nullopt;
+}
+
 VolumeTable::VolumeTable(Inventory& inventory) : inventory_(inventory) {
   inventory_.set_use_test([this](const Digest& blob) {
     return std::ranges::any_of(previous_, [&blob](const auto& tree) {

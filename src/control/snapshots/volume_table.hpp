@@ -71,6 +71,9 @@ struct Volume : VolumeState {
   }
 };
 
+/// The only user beside root and waggled's who may read the volume; nullopt: everybody.
+[[nodiscard]] std::optional<std::uint32_t> sole_reader_of(const Volume& volume);
+
 /// The files of a released volume, for readers that are still in it. It holds no blob, and ends
 /// when one of them leaves the cache.
 struct PreviousTree {

@@ -7,7 +7,7 @@
 #include "base/io/selinux_driver.hpp"
 #include "base/io/user_ids_driver.hpp"
 #include "control/snapshots/publication.hpp"
-#include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_names.hpp"
 #include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>

@@ -195,8 +195,4 @@ bool overrides_method(std::string_view fields) {
                              [&](auto form) { return text.find(form) != std::string::npos; });
 }
 
-bool is_lower_hex(std::string_view text, std::size_t digits) {
-  return text.size() == digits && text.find_first_not_of("0123456789abcdef") == std::string::npos;
-}
-
 }  // namespace waggle::mirror

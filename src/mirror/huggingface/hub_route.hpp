@@ -2,6 +2,8 @@
 // spelling, so that equal requests get equal names on all nodes.
 #pragma once
 
+#include "base/text.hpp"
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -46,8 +48,6 @@ struct HubRoute {
 /// True if a query or body has the field `_method`, by which web frameworks replace the method.
 [[nodiscard]] bool overrides_method(std::string_view fields);
 
-/// True for exactly `digits` lower-case hex digits.
-[[nodiscard]] bool is_lower_hex(std::string_view text, std::size_t digits);
 /// Of a git repository with SHA-1 or with SHA-256.
 [[nodiscard]] inline bool is_commit(std::string_view revision) {
   return is_lower_hex(revision, 40) || is_lower_hex(revision, 64);

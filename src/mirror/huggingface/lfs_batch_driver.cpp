@@ -7,6 +7,7 @@
 #include "base/user_text.hpp"
 #include "http/auth/docker_config.hpp"
 #include "mirror/huggingface/hub_document.hpp"
+#include "trees/file_names.hpp"
 
 #include <nlohmann/json.hpp>
 

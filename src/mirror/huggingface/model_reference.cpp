@@ -1,9 +1,9 @@
 // Each spelling is reduced to repository, revision and path, which are then checked in one place.
 #include "mirror/huggingface/model_reference.hpp"
 
-#include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "http/url.hpp"
+#include "trees/file_names.hpp"
 
 #include <boost/url/pct_string_view.hpp>
 
@@ -14,20 +14,11 @@ namespace waggle::mirror {
 namespace {
 
 constexpr std::size_t repository_part_bytes_max = 96;  // the Hub's own limit
-constexpr std::size_t name_bytes_shown = 300;
 
 /// Text with a "%" that starts no escape is taken as it is.
 std::string decode_if_encoded(std::string_view text) {
   const auto encoded = boost::urls::make_pct_string_view(text);
   return encoded ? encoded->decode() : std::string(text);
-}
-
-/// The length of the control character at the start of UTF-8 text; 0 if there is none.
-std::size_t control_length(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  if (first < 0x20 || first == 0x7f) return 1;
-  const bool is_c1 = first == 0xc2 && text.size() > 1 && (text[1] & 0xe0) == 0x80;
-  return is_c1 ? 2 : 0;
 }
 
 /// The path of a URL of the Hub's web site, which may lack its scheme.
@@ -107,60 +98,6 @@ bool is_hub_repository_id(std::string_view name) {
   return true;
 }
 
-/// One number for each character of UTF-8 text, in the order of the code points.
-std::u32string characters_of(std::string_view text) {
-  std::u32string characters;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((byte & 0xc0U) == 0x80 && !characters.empty()) {
-      characters.back() = (characters.back() << 8U) | byte;
-    } else {
-      characters.push_back(byte);
-    }
-  }
-  return characters;
-}
-
-/// Matches the character, "?" or "[...]" at the start of `pattern`.
-/// @return its length, or 0 if it does not match `c`
-std::size_t match_character(std::u32string_view pattern, char32_t c) {
-  const bool is_negated = pattern.starts_with(U"[!");
-  const std::size_t first = is_negated ? 2 : 1;
-  const std::size_t end = pattern.find(U']', first + 1);
-  if (pattern.front() != U'[' || end == std::u32string_view::npos)
-    return pattern.front() == U'?' || pattern.front() == c ? 1 : 0;
-  bool is_listed = false;
-  for (std::size_t i = first; i < end; ++i) {
-    const char32_t low = pattern[i];
-    if (i + 2 < end && pattern[i + 1] == U'-') i += 2;
-    is_listed = is_listed || (low <= c && c <= pattern[i]);
-  }
-  return is_listed != is_negated ? end + 1 : 0;
-}
-
-/// Cost O(text * pattern): only the last `*` is ever retried.
-bool fnmatch_matches(std::u32string_view pattern, std::u32string_view text) {
-  std::optional<std::u32string_view> after_star;
-  std::u32string_view retry;
-  while (!text.empty()) {
-    if (pattern.starts_with(U'*')) {
-      pattern.remove_prefix(1);
-      after_star = pattern;
-      retry = text;
-    } else if (const std::size_t length = pattern.empty() ? 0 : match_character(pattern, text[0])) {
-      pattern.remove_prefix(length);
-      text.remove_prefix(1);
-    } else if (after_star) {
-      pattern = *after_star;
-      retry.remove_prefix(1);
-      text = retry;
-    } else {
-      return false;
-    }
-  }
-  return pattern.find_first_not_of(U'*') == std::u32string_view::npos;
-}
-
 }  // namespace
 
 bool ModelReference::is_meant(std::string_view typed) {
@@ -168,8 +105,8 @@ bool ModelReference::is_meant(std::string_view typed) {
   return iequals(text.substr(0, 3), "hf:") || hub_site_path(text).has_value();
 }
 
-ModelResult<ModelReference> ModelReference::parse(std::string_view typed) {
-  if (!is_meant(typed)) return ModelError{"a repository is written hf:OWNER/NAME[@REVISION]"};
+FileResult<ModelReference> ModelReference::parse(std::string_view typed) {
+  if (!is_meant(typed)) return FileError{"a repository is written hf:OWNER/NAME[@REVISION]"};
   std::string_view text = trim_pasted(typed);
   const bool has_prefix = iequals(text.substr(0, 3), "hf:");
   if (has_prefix) text.remove_prefix(3);
@@ -184,19 +121,19 @@ ModelResult<ModelReference> ModelReference::parse(std::string_view typed) {
   if (!site_path) {
     read_hf_name(reference, text, has_slashes);
   } else if (!read_site_path(reference, text)) {
-    return ModelError{"this page shows no files; write hf:OWNER/NAME[@REVISION]"};
+    return FileError{"this page shows no files; write hf:OWNER/NAME[@REVISION]"};
   }
   if (site_path && reference.repository.ends_with(".git"))
     reference.repository.resize(reference.repository.size() - 4);
   if (!is_hub_repository_id(reference.repository)) {
-    return ModelError{
+    return FileError{
         "a repository is written hf:OWNER/NAME[@REVISION], each name with up to 96 letters, digits "
         "and single '-', '_' or '.'"};
   }
   if (!is_safe_path(reference.revision) || reference.revision.find("..") != std::string::npos)
-    return ModelError{"the revision is not the name of a branch, tag or commit"};
+    return FileError{"the revision is not the name of a branch, tag or commit"};
   if (!reference.path.empty() && !is_safe_path(reference.path))
-    return ModelError{"the path has a '..', an empty part, a backslash or a control character"};
+    return FileError{"the path has a '..', an empty part, a backslash or a control character"};
   if (is_commit(to_lower(reference.revision))) reference.revision = to_lower(reference.revision);
   return reference;
 }
@@ -227,39 +164,6 @@ HubRoute ModelReference::file_route(std::string_view commit, std::string_view fi
   std::string encoded = encode_component(take_until(file_path, '/'));
   while (!file_path.empty()) encoded.append("/") += encode_component(take_until(file_path, '/'));
   return {HubRoute::Kind::file, type, repository, std::string(commit), encoded, {}};
-}
-
-bool ModelFilter::accepts(std::string_view path) const {
-  const std::u32string text = characters_of(path);
-  const auto matches = [&text](std::string pattern) {
-    std::ranges::replace(pattern, '\\', '/');
-    return fnmatch_matches(characters_of(pattern.ends_with('/') ? pattern + "*" : pattern), text);
-  };
-  return (include.empty() || std::ranges::any_of(include, matches)) &&
-         std::ranges::none_of(exclude, matches);
-}
-
-bool is_safe_path(std::string_view path) {
-  if (path.empty() || path.ends_with('/')) return false;
-  for (std::size_t i = 0; i < path.size(); ++i) {
-    if (path[i] == '\\' || control_length(path.substr(i)) > 0) return false;
-  }
-  while (!path.empty()) {
-    const std::string_view segment = take_until(path, '/');
-    if (segment.empty() || segment == "." || segment == "..") return false;
-  }
-  return true;
-}
-
-std::string quote_name(std::string_view name) {
-  std::string shown = "'";
-  while (!name.empty() && (shown.size() < name_bytes_shown || (name.front() & 0xc0) == 0x80)) {
-    const std::size_t length = control_length(name);
-    if (length == 0) shown += name.front();
-    for (std::size_t i = 0; i < length; ++i) shown += "\\x" + to_hex(as_bytes(name.substr(i, 1)));
-    name.remove_prefix(std::max<std::size_t>(length, 1));
-  }
-  return shown + (name.empty() ? "'" : "...'");
 }
 
 }  // namespace waggle::mirror

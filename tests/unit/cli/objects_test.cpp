@@ -1,6 +1,7 @@
 // Names of objects on the command line, the files that keys become, and the figures of a load test.
 #include "cli/objects/load_report.hpp"
 #include "naming/object_reference.hpp"
+#include "trees/file_filter.hpp"
 
 #include <doctest/doctest.h>
 
@@ -14,7 +15,7 @@ using mirror::ObjectReference;
 
 /// The paths, each followed by a blank, or the error.
 std::string paths_of_keys(const std::string& prefix, const std::vector<std::string>& keys,
-                          const mirror::ModelFilter& filter = {}) {
+                          const mirror::FileFilter& filter = {}) {
   mirror::ObjectSelection selection(prefix, filter);
   for (const std::string& key : keys)
     CHECK(selection.add(key, key.ends_with('/') ? 0 : 1, "").has_value());

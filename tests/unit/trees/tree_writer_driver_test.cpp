@@ -17,6 +17,7 @@
 #include "base/blob_layout.hpp"
 #include "base/crypto/sha256.hpp"
 #include "trees/blob_files_driver.hpp"
+#include "trees/file_error.hpp"
 
 namespace waggle::mirror {
 namespace {
@@ -35,8 +36,8 @@ struct SnapshotFixture : testing::TemporaryDirectory {
     return std::move(*directory);
   }
 
-  static ModelResult<void> write(const TreeWriter& directory, const TreeFile& file,
-                                 const std::string& text) {
+  static FileResult<void> write(const TreeWriter& directory, const TreeFile& file,
+                                const std::string& text) {
     auto writer = directory.begin(file);
     REQUIRE(writer.has_value());
     const auto appended = writer->append(as_bytes(text));

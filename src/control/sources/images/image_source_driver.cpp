@@ -7,6 +7,7 @@
 #include "mirror/oci/oci.hpp"
 #include "mirror/oci/tag_resolver_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
+#include "trees/file_names.hpp"
 
 namespace waggle::node {
 

@@ -4,6 +4,7 @@
 #include "base/io/descriptor_driver.hpp"
 #include "base/limits.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

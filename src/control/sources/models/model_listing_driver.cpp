@@ -5,6 +5,7 @@
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_text.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "trees/file_error.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -42,7 +43,7 @@ bool page_lacks_xet_ids(const std::string& body) {
   return lacks_xet_ids(page);
 }
 
-asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
+asio::awaitable<mirror::FileResult<mirror::HubDocument>> read_model_document(
     const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route,
     ListedModel* listed) {
   const bool is_info = route.kind == mirror::HubRoute::Kind::info;
@@ -71,13 +72,13 @@ asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
     problem +=
         "; without the Hub, a node must have warmed this revision, with the same token if it "
         "is gated or private";
-  if (!problem.empty()) co_return mirror::ModelError{problem};
+  if (!problem.empty()) co_return mirror::FileError{problem};
   listed->documents[answer->record.digest.value()] = answer->body;
   co_return mirror::HubDocument::from_blob(*answer->body);
 }
 
 /// The first page of the caller's folder, or of its parent if it names a file.
-asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_folder_page(
+asio::awaitable<mirror::FileResult<mirror::HubDocument>> read_folder_page(
     const ModelJobDeps* deps, const ModelRequest* request, ListedModel* listed) {
   std::string folder = listed->listing.folder = request->caller.folder;
   mirror::HubRoute route = request->model.tree_route(listed->listing.commit);
@@ -95,7 +96,7 @@ asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_folder_page(
 }
 
 /// A tree of one page costs no more than a folder of it, and can answer all clients in an outage.
-asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_first_page(
+asio::awaitable<mirror::FileResult<mirror::HubDocument>> read_first_page(
     const ModelJobDeps* deps, const ModelRequest* request, ListedModel* listed) {
   const mirror::HubRoute route = request->model.tree_route(listed->listing.commit);
   if (!deps->hub.listings().has_folder(route, request->caller)) {

@@ -14,7 +14,7 @@ constexpr std::size_t pin_commit_digits = 40;
 }  // namespace
 
 cache::ImagePin model_pin(const mirror::ModelReference& model, const std::string& commit,
-                          const mirror::ModelFilter& filter) {
+                          const mirror::FileFilter& filter) {
   std::string globs;
   for (const std::string& glob : filter.include) globs += "+" + glob + "\n";
   for (const std::string& glob : filter.exclude) globs += "-" + glob + "\n";

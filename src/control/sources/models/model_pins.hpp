@@ -3,6 +3,7 @@
 
 #include "cache/pin_table.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "trees/file_filter.hpp"
 
 #include <string>
 
@@ -12,7 +13,7 @@ namespace waggle::node {
 /// filter, so pins of different files of one commit stand side by side.
 [[nodiscard]] cache::ImagePin model_pin(const mirror::ModelReference& model,
                                         const std::string& commit,
-                                        const mirror::ModelFilter& filter);
+                                        const mirror::FileFilter& filter);
 
 /// True if `pin` has the name of `newer` and another commit.
 [[nodiscard]] bool is_outdated_by(const cache::ImagePin& pin, const cache::ImagePin& newer);

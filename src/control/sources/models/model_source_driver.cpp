@@ -12,6 +12,7 @@
 #include "control/sources/models/model_snapshot_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 
 #include <fcntl.h>
 

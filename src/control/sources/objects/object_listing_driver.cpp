@@ -6,6 +6,7 @@
 #include "node/core/core_loop_driver.hpp"
 #include "objects/s3/conditions.hpp"
 #include "trees/file_hasher_driver.hpp"
+#include "trees/file_names.hpp"
 
 namespace waggle::node {
 

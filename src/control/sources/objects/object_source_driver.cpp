@@ -8,6 +8,7 @@
 #include "control/sources/objects/read_plan.hpp"
 #include "control/sources/objects/warm_packs_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "trees/file_names.hpp"
 
 namespace waggle::node {
 

@@ -1,6 +1,8 @@
 // Spellings of a repository, and file patterns. Expected matches are those of Python's fnmatchcase.
 #include "mirror/huggingface/model_reference.hpp"
 
+#include "trees/file_filter.hpp"
+
 #include <doctest/doctest.h>
 
 #include <initializer_list>
@@ -79,10 +81,10 @@ TEST_SUITE("mirror/huggingface/model_reference") {
              {"{a,b}", "a", false}}) {
       const std::string& pattern = std::get<0>(row);
       CAPTURE(pattern);
-      CHECK(ModelFilter{{pattern}, {}}.accepts(std::get<1>(row)) == std::get<2>(row));
-      CHECK(ModelFilter{{}, {pattern}}.accepts(std::get<1>(row)) != std::get<2>(row));
+      CHECK(FileFilter{{pattern}, {}}.accepts(std::get<1>(row)) == std::get<2>(row));
+      CHECK(FileFilter{{}, {pattern}}.accepts(std::get<1>(row)) != std::get<2>(row));
     }
-    CHECK_FALSE(ModelFilter{{"*.bin"}, {"old/"}}.accepts("old/a.bin"));
+    CHECK_FALSE(FileFilter{{"*.bin"}, {"old/"}}.accepts("old/a.bin"));
   }
 }
 
