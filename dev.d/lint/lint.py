@@ -13,19 +13,20 @@ import tempfile
 import time
 
 import linters
-from rules import empty_cases, iterators, versions
+from rules import empty_cases, iterators, order, versions
 from rules import transfer as transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")
-SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "ops", "config")
+SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "table", "ops", "config")
 CORES_ONLY = ("tests/sim", "tests/scenario", "bench/sim")
 # What each module may include besides itself.
-SHARED = ("base", "http", "content")
-MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), **dict.fromkeys(SPOKES, SHARED),
-               "node": (*SHARED, *SPOKES), "control": (*SHARED, *SPOKES, "node"),
-               "daemon": (*SHARED, *SPOKES, "node", "control"), "cli": (*SHARED, "mirror", "objects"),
-               "csi": (*SHARED, "mirror", "objects", "cli")}
+SHARED = ("base", "http", "content", "trees")
+BELOW_NODE = (*SHARED, *SPOKES, "naming")
+MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), "trees": ("base", "http", "content"),
+               **dict.fromkeys(SPOKES, SHARED), "naming": (*SHARED, "mirror"),
+               "node": BELOW_NODE, "control": (*BELOW_NODE, "node"), "daemon": (*BELOW_NODE, "node", "control"),
+               "cli": (*SHARED, "mirror", "objects", "naming"), "csi": (*SHARED, "mirror", "objects", "naming", "cli")}
 # `Type Owner::method(` at the start of a line; captures the owner.
 MEMBER_DEFINITION = re.compile(r"^(?:[^\s=(#][^=(\n]*?[ &*])?([A-Z]\w*(?:::[A-Z]\w*)*)::(?:~?\w+|operator[^\w(]+)\(", re.M)
 
@@ -85,11 +86,11 @@ def is_driver(name):
 
 
 def is_core(name):
-    """A file that may not touch the world: base, every spoke, node/distributor."""
+    """A file that may not touch the world: every module below node, and node/core."""
     parts = name.split("/")
     if parts[0] != "src" or is_driver(name):
         return False
-    return parts[1] in (*SHARED, *SPOKES) or (parts[1] == "node" and parts[2].startswith("distributor"))
+    return parts[1] in BELOW_NODE or name.startswith("src/node/core/")
 
 
 def rule_format(tree):
@@ -111,6 +112,7 @@ def rule_spokes(tree):
     for name in tree.code("src"):
         folder = name.split("/")[1]
         if folder not in MAY_INCLUDE:
+            found.append(f"{name}: {folder} is no module; add it to MAY_INCLUDE and to {order.PAGE}")
             continue
         for number, target in tree.includes(name):
             other = target.split("/")[0]
@@ -118,6 +120,12 @@ def rule_spokes(tree):
                     other not in (folder, *MAY_INCLUDE[folder]):
                 found.append(f"{name}:{number}: {folder} includes {target}")
     return found
+
+
+def rule_order(tree):
+    """the folders of node and control include only those below them"""
+    return [problem for module in order.MODULES for problem in order.module_problems(
+        module, tree.text(order.PAGE), {name: tree.includes(name) for name in tree.code("src/" + module)})]
 
 
 def rule_world(tree):
@@ -265,10 +273,23 @@ def rule_tidy(tree):
     return linters.clang_tidy(tree.root, tree.files)
 
 
-RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_iterators, rule_one_file_per_class,
-         rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_version, rule_empty_cases,
-         rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
+RULES = (rule_format, rule_spokes, rule_order, rule_world, rule_cores_include_no_driver, rule_spawn, rule_iterators,
+         rule_one_file_per_class, rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
+         rule_version, rule_empty_cases, rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
+# The order in the tree of the self-test.
+LAYERS = """| layer of `node` | content |
+|---|---|
+| `node` | the top |
+| `node/left`, `node/right` | neither includes the other |
+| `node/left/inner` | not `node/right` |
+
+| layer of `control` | content |
+|---|---|
+| `control/high` | |
+| `control/low` | |
+"""
+LAYERED_FOLDERS = ("node", "node/left", "node/right", "node/left/inner", "control/high", "control/low")
 # One planted violation per rule: file, text, and what the finding has to name.
 PLANTED = (
     (rule_format, "src/base/planted.cpp", "// p\nint   f( );\n", "planted.cpp"),
@@ -279,10 +300,24 @@ PLANTED = (
     (rule_world, "src/gossip/planted.cpp", "// p\nauto t = std::chrono::steady_clock::now();\n", "steady_clock"),
     (rule_world, "src/base/planted.cpp", "// p\nstd::random_device seed;\n", "random_device"),
     (rule_world, "src/base/planted.cpp", "// p\nint fd = ::open(path, 0);\n", "::open"),
-    (rule_world, "src/node/distributor_planted.cpp", "// p\n#include <thread>\n", "thread"),
+    (rule_world, "src/node/core/planted.cpp", "// p\n#include <thread>\n", "thread"),
+    (rule_world, "src/table/planted.cpp", "// p\n#include <thread>\n", "thread"),
+    (rule_world, "src/trees/planted.cpp", "// p\n#include <thread>\n", "thread"),
+    (rule_world, "src/naming/planted.cpp", "// p\n#include <thread>\n", "thread"),
     (rule_cores_include_no_driver, "tests/sim/planted.cpp", '// p\n#include "gossip/udp_driver.hpp"\n', "udp_driver"),
     (rule_spokes, "src/http/planted.hpp", '// p\n#include "content/origin.hpp"\n', "planted.hpp:2"),
-    (rule_spokes, "src/node/planted.hpp", '// p\n#include "control/jobs/job_driver.hpp"\n', "planted.hpp:2"),
+    (rule_spokes, "src/node/planted.hpp", '// p\n#include "control/engine/job_driver.hpp"\n', "planted.hpp:2"),
+    (rule_spokes, "src/trees/planted.hpp", '// p\n#include "mirror/huggingface/model_reference.hpp"\n', "planted.hpp:2"),
+    (rule_spokes, "src/planted/planted.hpp", "// p\n", "planted is no module"),
+    (rule_order, "src/node/left/planted.hpp", '// p\n#include "node/part.hpp"\n', "planted.hpp:2"),
+    (rule_order, "src/node/left/planted.hpp", '// p\n#include "node/right/part.hpp"\n', "planted.hpp:2"),
+    (rule_order, "src/node/left/inner/planted.hpp", '// p\n#include "../part.hpp"\n', "planted.hpp:2"),
+    (rule_order, "src/control/low/planted.cpp", '// p\n#include "control/high/part.hpp"\n', "planted.cpp:2"),
+    (rule_order, "src/node/left/planted/planted.hpp", "// p\n", "src/node/left/planted has no place"),
+    (rule_order, "src/control/planted.hpp", "// p\n", "src/control has no place"),
+    (rule_order, order.PAGE, "No tables.\n", "src/node has no place"),
+    (rule_order, order.PAGE, LAYERS + "| `control/gone` | |\n", "control/gone, which has no code"),
+    (rule_order, order.PAGE, LAYERS + "| `control/high` | |\n", "control/high is in two layers"),
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
     (rule_spawn, "tests/planted.cpp", "// p\nasio::co_spawn(context, work(), asio::detached);\n", "planted.cpp:2"),
     (rule_spawn, "src/http/planted_driver.cpp", "// p\nco_spawn(executor, work(), [](auto) {});\n", "co_spawn"),
@@ -313,6 +348,7 @@ HARMLESS = (
     (rule_world, "src/cache/planted_driver.cpp", "// p\n#include <fstream>\n"),
     (rule_world, "src/gossip/planted.cpp", "// p\nauto p = crypto::open(box);\n"),
     (rule_spokes, "src/node/planted.cpp", '// p\n#include "gossip/gossip.hpp"\n'),
+    (rule_order, "src/node/left/planted.cpp", '// p\n#include "node/left/part.hpp"\n#include "node/left/inner/part.hpp"\n'),
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nconst auto row = Table::Row::make();\n"),
     (rule_mypy, "tests/planted.py", "def f(x):\n    return x\n"),
 )
@@ -329,6 +365,7 @@ def plant(root, name, text):
 def findings_with(rule, root, name, text):
     """What the rule finds while that file is in the tree."""
     plant(root, "meson.build", "  version: '99.0.0',\n")
+    plant(root, order.PAGE, LAYERS)
     path = plant(root, name, text)
     found = rule(Tree(root))
     os.remove(path)
@@ -348,6 +385,8 @@ def self_test():
         plant(root, ".gitignore", "/build*\n")
         plant(root, "build-quick/compile_commands.json", "[]")
         plant(root, "src/base/table.cpp", "// p\nvoid Table::Row::clear() {}\n")
+        for folder in LAYERED_FOLDERS:
+            plant(root, f"src/{folder}/part.hpp", "// p\n")
         for rule, name, text, names in PLANTED:
             if not any(names in finding for finding in findings_with(rule, root, name, text)):
                 failures.append(f"{rule.__name__} does not see {text.strip()[:60]!r} in {name}")
