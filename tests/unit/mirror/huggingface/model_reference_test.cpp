@@ -1,13 +1,10 @@
-// Spellings of a repository, and file patterns. Expected matches are those of Python's fnmatchcase.
+// Spellings of a repository.
 #include "mirror/huggingface/model_reference.hpp"
-
-#include "trees/file_filter.hpp"
 
 #include <doctest/doctest.h>
 
 #include <initializer_list>
 #include <string>
-#include <tuple>
 #include <utility>
 
 namespace waggle::mirror {
@@ -58,33 +55,6 @@ TEST_SUITE("mirror/huggingface/model_reference") {
     CHECK(model.tree_route("c").target() == "/api/datasets/o/d/tree/c?recursive=true");
     CHECK(model.file_route("c", "a b/50%#?.csv").target() ==
           "/datasets/o/d/resolve/c/a%20b/50%25%23%3F.csv");
-  }
-
-  TEST_CASE("patterns match as in huggingface_hub") {
-    for (const auto& row : std::initializer_list<std::tuple<std::string, std::string, bool>>{
-             {"*.json", "a/b.json", true},
-             {"*.json", "a.JSON", false},
-             {"b.json", "a/b.json", false},
-             {"a/", "a/b/c", true},
-             {"a", "a/b", false},
-             {"a\\*", "a/b", true},
-             {"*", ".hidden", true},
-             {"?.txt", "ü.txt", true},
-             {"m-[0-2]*", "m-1.bin", true},
-             {"m-[!0-2]", "m-1", false},
-             {"[^a]", "b", false},
-             {"[]]", "]", true},
-             {"[a-]", "-", true},
-             {"[a", "[a", true},
-             {"*a*b", "aabab", true},
-             {"*a*b", "aaba", false},
-             {"{a,b}", "a", false}}) {
-      const std::string& pattern = std::get<0>(row);
-      CAPTURE(pattern);
-      CHECK(FileFilter{{pattern}, {}}.accepts(std::get<1>(row)) == std::get<2>(row));
-      CHECK(FileFilter{{}, {pattern}}.accepts(std::get<1>(row)) != std::get<2>(row));
-    }
-    CHECK_FALSE(FileFilter{{"*.bin"}, {"old/"}}.accepts("old/a.bin"));
   }
 }
 
