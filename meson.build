@@ -1,7 +1,7 @@
 # The defaults build the programs with -O2. A checkout that `./dev` has set up (it has .deps) is one to work in, so there
 # the tests are built too, and each file is compiled by itself.
 project('waggle', 'cpp',
-  version: '0.5.0', license: 'Apache-2.0', meson_version: '>=1.0',
+  version: '0.6.0', license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
                     'default_library=static', 'b_staticpic=false', 'unity_size=16'] +
     (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))

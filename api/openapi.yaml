@@ -1,7 +1,7 @@
 openapi: 3.0.3
 info:
   title: waggled ops API
-  version: 0.5.0
+  version: 0.6.0
   license: { name: Apache-2.0, url: "https://www.apache.org/licenses/LICENSE-2.0" }
   description: >
     Health, metrics, the web page and the state of one node. ops.bind serves health and metrics to everyone, and the other

@@ -6,7 +6,7 @@ waggle:
     node-03: { ansible_host: 10.0.0.3, waggle_zone: rack-2 }
   vars:
     ansible_become: true
-    waggle_package: "{{ playbook_dir }}/../../build/waggle_0.5.0_amd64.deb"
+    waggle_package: "{{ playbook_dir }}/../../build/waggle_0.6.0_amd64.deb"
     waggle_key: "{{ inventory_dir }}/cluster.key"     # made when it is not there; keep it secret (ansible-vault works)
     waggle_settings:                                  # what goes into /etc/waggle/waggle.yaml beside cluster.join
       transfer: { max_upload: 1GB }

@@ -15,7 +15,7 @@ spec:
     helm:
       releaseName: waggle
       valuesObject:
-        image: { repository: registry.example/waggle, tag: 0.5.0 }
+        image: { repository: registry.example/waggle, tag: 0.6.0 }
         key: { existingSecret: waggle-key }
   destination: { server: "https://kubernetes.default.svc", namespace: waggle }
   syncPolicy:

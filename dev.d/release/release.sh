@@ -7,11 +7,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-releases=(483fb037 b47d5917 f09dcbf5 8e7604b)
+releases=(50db87dd 483fb037 b47d5917 f09dcbf5 8e7604b)
 # The programs of 0.4.0 print 0.3.0, and those of 0.2.0 print 0.1.0.
-declare -A versions=([483fb037]=0.4.0 [b47d5917]=0.3.0 [f09dcbf5]=0.2.0 [8e7604b]=0.1.0)
+declare -A versions=([50db87dd]=0.5.0 [483fb037]=0.4.0 [b47d5917]=0.3.0 [f09dcbf5]=0.2.0 [8e7604b]=0.1.0)
 # The unity size with which each one is known to compile.
-declare -A unity_sizes=([483fb037]=128 [b47d5917]=128 [f09dcbf5]=32 [8e7604b]=6)
+declare -A unity_sizes=([50db87dd]=128 [483fb037]=128 [b47d5917]=128 [f09dcbf5]=32 [8e7604b]=6)
 
 commit=${1:-${releases[0]}}
 if [ "$commit" = --list ]; then

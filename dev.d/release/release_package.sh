@@ -5,13 +5,11 @@ cd "$(dirname "$0")/../.."
 
 programs=$(dev.d/release/release.sh)
 if [ ! -e "$programs/waggle.deb" ]; then
-  dev.d/build/setup.sh deb-test >&2
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   git clone --quiet --shared --no-checkout . "$work"
   git -C "$work" checkout --quiet "${programs##*/}"
-  # This path is that of the release's tree.
-  "$work/dev.d/package.sh" --prebuilt "$programs" >&2
+  "$work/dev" package --prebuilt "$programs" >&2
   cp "$work"/build/waggle_*.deb "$programs/waggle.deb"
 fi
 echo "$programs/waggle.deb"

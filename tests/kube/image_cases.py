@@ -14,7 +14,7 @@ from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
 from lab import REGISTRY, Lab, pull
 
-WAGGLE = "localhost/waggle:0.5.0"
+WAGGLE = "localhost/waggle:0.6.0"
 
 
 def run_waggled(lab, node, key):

@@ -15,7 +15,7 @@ from harness.runner.process import wait_for
 from lab import pull
 from node_cases import rolled_out
 
-RELEASE = "483fb037"
+RELEASE = "50db87dd"
 TAINT = "example.org/waggle-not-ready"
 
 

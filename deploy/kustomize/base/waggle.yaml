@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   hard: { pods: 1M }
   scopeSelector:
@@ -31,7 +31,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 data:
   waggle.yaml: |
     cache:
@@ -80,7 +80,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -93,7 +93,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -111,7 +111,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [events]
@@ -128,7 +128,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -147,7 +147,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -168,7 +168,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: node
 spec:
   selector:
@@ -229,7 +229,7 @@ spec:
       initContainers:
         # The node's directory belongs to root; in there waggled gets one that its group may write.
         - name: data-dir
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [mkdir, -p, -m, "2770", /var/lib/waggle/data]
           securityContext:
@@ -242,7 +242,7 @@ spec:
           volumeMounts:
             - { name: cache, mountPath: /var/lib/waggle }
         - name: containerd
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command:
             - waggle
@@ -267,7 +267,7 @@ spec:
             - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       containers:
         - name: waggled
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/waggle/config/waggle.yaml]
           env:
@@ -320,7 +320,7 @@ spec:
         # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
         # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
         - name: containerd-revert
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command:
             - sh

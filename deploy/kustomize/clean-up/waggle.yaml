@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   hard: { pods: 1M }
   scopeSelector:
@@ -31,7 +31,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 data:
   waggle.yaml: |
     cache:
@@ -80,7 +80,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -93,7 +93,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -111,7 +111,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [events]
@@ -128,7 +128,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -147,7 +147,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -168,7 +168,7 @@ metadata:
   labels:
     app.kubernetes.io/name: waggle
     app.kubernetes.io/instance: waggle
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: node
 spec:
   selector:
@@ -228,7 +228,7 @@ spec:
                 - virtual-kubelet
       initContainers:
         - name: cache
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           env:
             - { name: WAGGLE_DELETE_OBJECTS, value: "0" }
@@ -264,7 +264,7 @@ spec:
             - { name: cache, mountPath: /var/lib/waggle }
             - { name: report, mountPath: /report }
         - name: directories
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "rmdir /parent/waggle/data /parent/waggle || true"]
           securityContext:
@@ -276,7 +276,7 @@ spec:
           volumeMounts:
             - { name: parent, mountPath: /parent }
         - name: containerd
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [waggle, containerd, "--hosts-dir=/etc/containerd/certs.d", revert]
           securityContext:
@@ -289,7 +289,7 @@ spec:
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
       containers:
         - name: waggled
-          image: "localhost/waggle:0.5.0"
+          image: "localhost/waggle:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "trap 'exit 0' TERM; cat /report/kept 2>/dev/null || echo this node is clean; while sleep 86400 & wait $!; do :; done"]
           securityContext:

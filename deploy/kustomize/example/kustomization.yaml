@@ -3,7 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../base]
 images:
-  - { name: localhost/waggle, newName: registry.example/waggle, newTag: 0.5.0 }
+  - { name: localhost/waggle, newName: registry.example/waggle, newTag: 0.6.0 }
 patches:
   - target: { kind: DaemonSet, name: waggle }
     patch: |

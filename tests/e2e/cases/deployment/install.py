@@ -108,15 +108,18 @@ def _(context):
     before = upgraded.sh(kept)
     install(upgraded)
     expect_equal(upgraded.sh(kept), before, "key, settings and identity")
-    expect("/usr/lib/waggle/libssl" in upgraded.sh("cat /proc/$(pidof waggled)/maps"), "the old waggled still runs")
+    expect_equal(upgraded.sh("readlink /proc/$(pidof waggled)/exe").strip(), "/usr/bin/waggled", "the running program")
     wait_for(lambda: upgraded.run("waggle", "members", check=False).count(" alive ") == 2, 60, "old and new see each other")
     other.run("systemctl", "stop", "waggled.socket", "waggled.service")
     with upgraded.host.inside():
         for blob in site.image.blobs:
             answer = http_get(f"{MIRROR}/v2/{site.image.repo}/blobs/{blob.digest}?ns=registry.test")
             expect(answer.body == pathlib.Path(blob.path).read_bytes(), f"{blob.digest} from the cache: {answer.status}")
+    # dpkg calls this before a downgrade to 0.4.0, which lacks the unit and calls itself 0.3.0.
+    upgraded.run("/var/lib/dpkg/info/waggle.prerm", "upgrade", "0.3.0")
+    expect_equal(upgraded.sh("find /run -maxdepth 1 -name waggle-containerd"), "", "left for a release before 0.5.0")
     install(upgraded, os.environ["WAGGLE_RELEASE_PACKAGE"])
-    expect_equal(upgraded.sh("find /run -maxdepth 1 -name waggle-containerd"), "", "left after a downgrade")
+    expect_equal(upgraded.sh(kept), before, "key, settings and identity after a downgrade")
 
 
 @package_case("two machines with RHEL's place for CA certificates and a strict umask pull from the tarball")

@@ -1,4 +1,4 @@
-"""A release serves no xet, and has kept false hashes for the files of a "Xet V2" repository."""
+"""Releases before 0.5.0 serve no xet, and 0.4.0 has kept false hashes for the files of a "Xet V2" repository."""
 
 import os
 import time
@@ -8,17 +8,18 @@ from harness.clients.hub_clients import HubClient, hashes_in, hashes_of, model_f
 from harness.mocks.hub_content import Lfs
 from harness.mocks.mock_hub import MockHub
 from harness.origins.image import MIB
-from harness.runner.cases import case, expect, expect_copies, expect_equal
+from harness.runner.cases import Skip, case, expect, expect_copies, expect_equal
 from harness.runner.process import wait_for
 
 from cases.models.hub_xet_ids import MODEL, drop_sha256
 from cases.models.xet import client_with_direct_listing, expect_by_xet
-from .release_builds import builds, needs_release, switch
+from .release_builds import builds, needs_release, release_version, switch
 
 for field, kept in (("xet_hash", "warm"), ("oid", "warm"), ("oid", "listing")):
     @case(f"after a release's {kept}, a repeated warm succeeds under the new build, with the ETag {field}")
     def _(context, tag_field=field, kept=kept):
-        needs_release((0, 4, 0), "such kept hashes")
+        if release_version() != (0, 4, 0):
+            raise Skip("only 0.4.0 has kept such hashes")
         old, new = builds()
         hub = MockHub(context.scratch)
         repo = hub.add("org/model", model_files(12 * MIB))

@@ -6,7 +6,7 @@
   check_mode: false
 
 - name: Install the requested version
-  vars:  # the output is "0.5.0 (abcd1234)"; older releases print no commit
+  vars:  # the output is "0.6.0 (abcd1234)"; releases before 0.5.0 print no commit
     waggle_installed_version: "{{ waggle_installed.stdout | default('none', true) | regex_search('^[^ ]+') }}"
   when: waggle_package | basename is not search('[_-]' ~ (waggle_installed_version | regex_escape) ~ '[_-]')
   block:
