@@ -120,6 +120,18 @@ elif not cpp.has_header('msgpack.hpp')
 endif
 msgpack_dep = declare_dependency(compile_args: msgpack_args)
 
+# BLAKE3 is the system's library, or else is compiled from the sources that dev.d/build/blake3.sh fetches, or from those in
+# Debian's package of the Rust crate, which needs no Rust.
+blake3_dep = dependency('libblake3', method: 'pkg-config', required: false)
+blake3_root = meson.project_source_root() / (get_option('blake3_sources') != '' ? get_option('blake3_sources') : '.deps/blake3')
+if not blake3_dep.found() and not fs.exists(blake3_root / 'blake3.c')
+  blake3_root = run_command('sh', '-c', 'ls -dv /usr/share/cargo/registry/blake3-1.*/c | tail -n 1', check: false).stdout().strip()
+  if blake3_root == ''
+    missing += {'BLAKE3': {'apt': 'librust-blake3-dev, or libblake3-dev where it exists', 'dnf': 'blake3-devel', 'wrap': 'blake3',
+      'other': 'run dev.d/build/blake3.sh, which needs cargo, or set -Dblake3_sources=DIR to the folder c of its sources'}}
+  endif
+endif
+
 # conda-forge's solver can pair an old spdlog with a new fmt, and the compiler then needs minutes to fail.
 if found['spdlog'].found() and found['fmt'].found() and found['fmt'].version().version_compare('>=11')
   if found['spdlog'].version().version_compare('<1.14')
@@ -157,9 +169,21 @@ zstd_dep = found['libzstd']
 doctest_dep = found.get('doctest', [])
 threads_dep = dependency('threads')
 
-blake3_dep = dependency('libblake3', required: false)
+blake3_origin = blake3_dep.found() ? 'libblake3 ' + blake3_dep.version() : blake3_root
 if not blake3_dep.found()
-  blake3_dep = subproject('blake3').get_variable('blake3_dep')
+  add_languages('c', native: false)
+  blake3_files = [blake3_root / 'blake3.c', blake3_root / 'blake3_dispatch.c', blake3_root / 'blake3_portable.c']
+  if host_machine.cpu_family() == 'x86_64'
+    foreach set : ['sse2', 'sse41', 'avx2', 'avx512']
+      blake3_files += blake3_root / 'blake3_@0@_x86-64_unix.S'.format(set)
+    endforeach
+  elif host_machine.cpu_family() == 'aarch64'
+    blake3_files += blake3_root / 'blake3_neon.c'
+  endif
+  # As fast in every build: its own tests have checked it.
+  blake3_library = static_library('blake3', blake3_files, c_args: '-O3',
+    override_options: ['warning_level=0', 'werror=false', 'unity=off', 'b_sanitize=none'])
+  blake3_dep = declare_dependency(compile_args: '-isystem' + blake3_root, link_with: blake3_library)
 endif
 
 # AEGIS is optional: the system's libaegis, or the sources that dev.d/build/aegis.sh fetches with cargo.
@@ -188,6 +212,7 @@ if not has_aegis
 endif
 summary({
   'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/build/aegis.sh fetches it with cargo',
+  'BLAKE3': blake3_origin,
   'optimisation': is_quick ? 'reduced by -Dquick=true; not for production' : get_option('optimization'),
   'tests': get_option('tests') ? 'yes' : 'no; -Dtests=true builds them',
 })

@@ -80,7 +80,7 @@ use_release_toolchain() {
     *) usage_error "cannot build for '$1' on $(machine_arch); choose amd64 or arm64" ;;
   esac
   install_conda_toolchain || exit 1
-  dev.d/build/aegis.sh 2>/dev/null || PATH=$(dev.d/tools/conda.sh rust rust):$PATH dev.d/build/aegis.sh || exit 1
+  with_cargo dev.d/build/blake3.sh && with_cargo dev.d/build/aegis.sh || exit 1
   use_conda "$PWD/.deps/conda/build"
 }
 

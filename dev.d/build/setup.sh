@@ -124,6 +124,14 @@ case $(toolchain) in
     exit 2
     ;;
 esac
+if [ "$(toolchain)" = conda ]; then
+  # The environment has no package of BLAKE3's C library.
+  with_cargo dev.d/build/blake3.sh || { say "cannot fetch the crate blake3, which the build needs" >&2; exit 1; }
+  if [ -d .deps/conda/rust ]; then PATH=$PATH:$PWD/.deps/conda/rust/bin; fi
+elif [ ! -e .deps/blake3 ] && [ ! -e .deps/blake3.log ]; then
+  # Releases have the crate's version. Without it, Meson takes the distribution's.
+  dev.d/build/blake3.sh >.deps/blake3.log 2>&1 || true
+fi
 # AEGIS is optional, so it is tried once.
 if [ ! -e .deps/aegis ] && [ ! -e .deps/aegis.log ] && ! dev.d/build/aegis.sh >.deps/aegis.log 2>&1; then
   say "building without AEGIS; .deps/aegis.log says why, and dev.d/build/aegis.sh tries again"

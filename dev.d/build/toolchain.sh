@@ -21,6 +21,13 @@ install_conda_toolchain() {
   dev.d/tools/conda.sh build "${packages[@]}" >/dev/null
 }
 
+# with_cargo SCRIPT: runs it again with conda-forge's cargo if the machine has none, or one that is too old.
+with_cargo() {
+  local bin
+  if "$1" 2>/dev/null; then return; fi
+  bin=$(dev.d/tools/conda.sh rust rust) && PATH=$bin:$PATH "$1"
+}
+
 # use_conda PREFIX: builds then find nothing of the system, or of an environment that the user has activated.
 use_conda() {
   export WAGGLE_TOOLCHAIN=conda PATH=$1/bin:$PATH CC='ccache gcc' CXX='ccache g++' BOOST_ROOT=$1 CMAKE_PREFIX_PATH=$1

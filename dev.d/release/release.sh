@@ -40,9 +40,10 @@ if [ ! -x "$programs/waggled" ] || [ ! -x "$programs/waggle" ]; then
   git archive "$commit" | tar -x -C "$work"
   # A release takes three libraries from its .deps.
   dev.d/build/aegis.sh >&2
+  dev.d/build/blake3.sh >&2
   mkdir "$work/.deps"
   ln -s "$(realpath .deps/aegis)" "$work/.deps/aegis"
-  ln -s "$PWD/subprojects/blake3" "$work/.deps/blake3"
+  ln -s "$(realpath .deps/blake3)" "$work/.deps/blake3"
   dev.d/build/msgpack.sh "$work/.deps/msgpack/usr" >&2
   if ! (cd "$work" &&
     meson setup build -Doptimization=2 -Ddebug=false --unity=on --unity-size="${unity_sizes[$commit]}" \

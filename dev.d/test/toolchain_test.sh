@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds waggle in build-toolchain with conda-forge's newest compiler, Meson and libraries, and runs the unit tests.
-# Only msgpack-cxx comes from Debian. AEGIS is left out, so that its fallback is tested too.
+# Only msgpack-cxx comes from Debian, and BLAKE3 from its crate. AEGIS is left out, so that its fallback is tested too.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . dev.d/build/build.sh
@@ -10,6 +10,7 @@ bin=$(dev.d/tools/conda.sh toolchain gcc gxx meson ninja pkg-config cmake 'libbo
   libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus pugixml zlib zstd doctest)
 # conda-forge's msgpack-cxx would hold Boost at an older version.
 if [ ! -e .deps/msgpack/usr/include/msgpack.hpp ]; then dev.d/build/msgpack.sh .deps/msgpack/usr; fi
+with_cargo dev.d/build/blake3.sh
 use_conda "$(dirname "$bin")"
 
 # Unoptimised, it compiles in half the time.

@@ -73,12 +73,9 @@ def packages_in(installation: Path) -> list[Component]:
 
 
 def compiled_from_source() -> Iterator[Component]:
-    for name, licence, notice, recipe in (
-        ("blake3", "Apache-2.0", "subprojects/blake3/LICENSE", "subprojects/blake3/meson.build"),
-        ("aegis", "MIT", ".deps/aegis/LICENSE", "dev.d/build/aegis.sh"),
-    ):
-        version = re.findall(r"version\W+([\d.]+)", (TOP / recipe).read_text())[0]
-        yield Component(name, version, f"pkg:cargo/{name}@{version}", [TOP / notice], licence)
+    for name, licence in (("blake3", "Apache-2.0"), ("aegis", "MIT")):
+        version = re.findall(r"version=([\d.]+)", (TOP / f"dev.d/build/{name}.sh").read_text())[0]
+        yield Component(name, version, f"pkg:cargo/{name}@{version}", [TOP / f".deps/{name}/LICENSE"], licence)
 
 
 def licence_file(components: list[Component]) -> str:
