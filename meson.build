@@ -3,7 +3,7 @@
 project('waggle', 'cpp',
   version: '0.6.0', license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
-                    'default_library=static', 'b_staticpic=false', 'unity_size=16'] +
+                    'default_library=static', 'b_staticpic=false', 'b_pie=true', 'unity_size=16'] +
     (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))
 
 # Programs that are there already, tested ones for instance, are installed as they are.
@@ -46,9 +46,25 @@ if is_quick and cpp.get_id() == 'gcc'
     '-fno-partial-inlining', '-fno-devirtualize-speculatively', '-fno-ipa-cp', '-fno-ipa-icf', '-fno-ipa-modref', '-fno-ipa-sra',
     '-fno-reorder-blocks-and-partition', '-fno-schedule-insns2', '-fno-thread-jumps', '-fno-tree-pta', language: 'cpp')
 endif
-# A recent Meson turns the standard library's checks on, so releases have them. The tests must see what they would stop.
-if is_quick
-  add_project_arguments('-D_GLIBCXX_ASSERTIONS=1', language: 'cpp')
+# The hardening flags of Debian and Fedora together, also for libraries that are compiled from source. A distribution's
+# build, which is `plain`, brings its own. docs/reference/systems.md has the list and the cost.
+is_optimised = get_option('optimization') not in ['plain', '0']
+is_hardened = get_option('hardening').enabled() or (get_option('hardening').auto() and is_optimised and
+  get_option('buildtype') != 'plain' and get_option('b_sanitize') == 'none')
+# For targets that override the optimisation with -O0, at which glibc refuses to fortify.
+unoptimised_args = []
+if is_hardened
+  branch_protection = {'x86_64': '-fcf-protection', 'aarch64': '-mbranch-protection=standard'}
+  hardening_args = ['-fstack-protector-strong', '-fstack-clash-protection', '-Wformat', '-Werror=format-security',
+    branch_protection.get(host_machine.cpu_family(), [])]
+  # A level in the user's flags is kept. Some compilers predefine one, and a glibc without level 3 takes it for 2.
+  if is_optimised and not ' '.join(get_option('cpp_args')).contains('_FORTIFY_SOURCE')
+    hardening_args += ['-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3']
+    unoptimised_args = ['-U_FORTIFY_SOURCE']
+  endif
+  add_global_arguments(hardening_args, language: ['c', 'cpp'])
+  add_global_arguments('-D_GLIBCXX_ASSERTIONS=1', language: 'cpp')
+  add_project_link_arguments('-Wl,-z,noexecstack', language: 'cpp')
 endif
 # A program's table of functions is read-only once it runs.
 add_project_link_arguments(cpp.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'cpp')
@@ -62,12 +78,14 @@ core_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
 request_options = is_quick ? ['optimization=1'] : []
 control_options = is_quick ? ['optimization=g'] : []
 csi_options = is_quick ? ['optimization=0'] : []
+csi_args = is_quick ? unoptimised_args : []
 # And the tests themselves do without the checks at every dereference: AddressSanitizer sees what matters of them, and
 # they compile in two thirds of the time.
 test_check_args = get_option('b_sanitize').contains('undefined') ? ['-fno-sanitize=null,vptr,alignment,object-size'] : []
 if not get_option('dereference_checks')
   add_project_arguments(test_check_args, language: 'cpp')
 endif
+test_check_args += unoptimised_args
 
 # Every third-party dependency, named once, with the packages that provide it.
 libraries = {
@@ -213,6 +231,7 @@ endif
 summary({
   'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/build/aegis.sh fetches it with cargo',
   'BLAKE3': blake3_origin,
+  'hardening': is_hardened ? 'yes' : 'no',
   'optimisation': is_quick ? 'reduced by -Dquick=true; not for production' : get_option('optimization'),
   'tests': get_option('tests') ? 'yes' : 'no; -Dtests=true builds them',
 })
@@ -234,7 +253,7 @@ built_programs = [waggled, waggle]
 csi_programs = []
 if has_csi
   waggle_csi = executable('waggle-csi', csi_sources, include_directories: src_include, implicit_include_directories: false,
-    override_options: csi_options, dependencies: csi_dep, install: true)
+    override_options: csi_options, cpp_args: csi_args, dependencies: csi_dep, install: true)
   csi_programs = [waggle_csi]
 endif
 summary({'waggle-csi': has_csi ? 'yes' : 'no; it needs gRPC and protoc'})

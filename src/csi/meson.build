@@ -19,7 +19,7 @@ if has_csi
   endforeach
   # The two generated files cannot share a unity file.
   registration_lib = static_library('waggle_csi_registration', csi_stubs[1],
-    override_options: csi_options + ['warning_level=0'], dependencies: [grpc_dep, protobuf_dep])
+    override_options: csi_options + ['warning_level=0'], cpp_args: csi_args, dependencies: [grpc_dep, protobuf_dep])
   csi_sources = [csi_stubs[0], csi_stubs[1][1], csi_stubs[1][3], files('main.cpp', 'publisher_driver.cpp', 'services_driver.cpp', 'volume_request.cpp')]
   # As a system directory, so that the generated headers cause no warnings.
   csi_dep = declare_dependency(link_with: registration_lib, compile_args: '-isystem' + meson.current_build_dir(),
