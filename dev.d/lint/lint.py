@@ -54,7 +54,6 @@ class Tree:
         self.root = root
         listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
                                 cwd=root, capture_output=True, check=True).stdout.decode().split("\0")
-        listed = [name for name in listed if not name.startswith("subprojects/blake3/blake3")]  # copied unchanged
         self.files = sorted({name for name in listed if name and os.path.isfile(os.path.join(root, name))})
         self._text = {}
 
@@ -234,6 +233,12 @@ def rule_wraps(tree):
             not re.search(r"^source_hash = [0-9a-f]{64}$", tree.text(name), re.M)]
 
 
+def rule_no_copies(tree):
+    """no C, C++ or assembly source lies below subprojects/"""
+    return [f"{name}: third-party source is not copied; use a package or a wrap" for name in tree.files
+            if re.fullmatch(r"subprojects/.*\.(c|cc|cpp|cxx|h|hh|hpp|hxx|inc|ipp|s|asm)", name, re.I)]
+
+
 def rule_version(tree):
     """the version is the same everywhere, and is not released yet"""
     return versions.version_problems(tree.files, tree.text)
@@ -275,7 +280,7 @@ def rule_tidy(tree):
 
 RULES = (rule_format, rule_spokes, rule_order, rule_world, rule_cores_include_no_driver, rule_spawn, rule_iterators,
          rule_one_file_per_class, rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
-         rule_version, rule_empty_cases, rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
+         rule_no_copies, rule_version, rule_empty_cases, rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
 # The order in the tree of the self-test.
 LAYERS = """| layer of `node` | content |
@@ -329,6 +334,8 @@ PLANTED = (
     (rule_whitespace, "docs/planted.md", "a\tb\n", "TAB"),
     (rule_whitespace, "docs/planted.md", "a \n", "trailing"),
     (rule_wraps, "subprojects/planted.wrap", "[wrap-file]\n", "planted.wrap"),
+    (rule_no_copies, "subprojects/planted/hash.c", "int f(void);\n", "hash.c"),
+    (rule_no_copies, "subprojects/packagefiles/planted/hash.S", "ret\n", "hash.S"),
     (rule_version, "meson.build", "  version: '0.4.0',\n", "already released as 483fb037"),
     (rule_version, "deploy/helm/waggle/Chart.yaml", 'version: 99.0.0\nappVersion: "0.3.0"\n', "Chart.yaml:2"),
     (rule_version, "deploy/planted.yaml", "image: localhost/waggle:0.3.0\n", "planted.yaml:1"),
