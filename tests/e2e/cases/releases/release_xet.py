@@ -53,14 +53,14 @@ def start_mixed(context, **options):
     return hub, repo, *nodes
 
 
-@case("a release's client stays on HTTP with the listings of a new node, also in an outage")
+@case("with the listings of a new node, a release's client uses xet only if the release serves it, also in an outage")
 def _(context):
     hub, repo, old, new = start_mixed(context)
     builds()[1].must(new, "warm", "--pin", MODEL)
     for _ in range(2):
         client = HubClient(context.scratch, "2", old.huggingface)
         client.expect_snapshots(repo)
-        expect(not client.used_xet(), "the client used xet")
+        expect_equal(bool(client.used_xet()), release_version() >= (0, 5, 0), "the client used xet")
         hub.stop()
     expect_equal(client.evaluate("hf.list_repo_refs('org/model').branches[0].target_commit"), [repo.resolve()], "the refs")
 
