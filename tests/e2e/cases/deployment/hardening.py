@@ -30,7 +30,11 @@ def expect_hardened(programs, libraries=()):
 def expect_hardened_tree(usr, *names):
     libraries = list(usr.glob("lib/waggle/*.so*"))
     expect(libraries, f"no libraries in {usr}")
-    expect_hardened([usr / "bin" / name for name in names], libraries)
+    programs = [usr / "bin" / name for name in names]
+    expect_hardened(programs, libraries)
+    # This covers the objects of C and assembly too. On arm64, the start-up files of glibc 2.28 have no such mark.
+    unmarked = [elf.path.name for elf in map(Elf, programs) if elf.arch == "x86-64" and not elf.has_cet_mark()]
+    expect_equal(unmarked, [], "programs with an object that lacks branch protection")
 
 
 def expect_vector_code(path):

@@ -36,16 +36,21 @@ class Elf:
         offset, size = (int(number, 16) for number in re.search(r" \.text +PROGBITS +\w+ (\w+) (\w+)", self.headers).groups())
         return self.path.read_bytes()[offset:offset + size]
 
+    def has_cet_mark(self):
+        """The linker marks an x86-64 file for IBT and the shadow stack only if each of its objects has the mark."""
+        return "IBT, SHSTK" in binutils("readelf", "--notes", self.path)
+
     def missing_link_hardening(self):
-        """Names what it lacks of the protections that the linker gives."""
+        """Names what it lacks of the protections that distributions give to every library."""
         patterns = {"position independence": r"Type: +DYN", "read-only relocations": r"GNU_RELRO",
-                    "immediate binding": r"BIND_NOW|Flags:.* NOW", "a non-executable stack": r"GNU_STACK.* RW +0"}
+                    "a non-executable stack": r"GNU_STACK.* RW +0"}
         return [name for name, pattern in patterns.items() if not re.search(pattern, self.headers)]
 
     def missing_hardening(self):
         """Names what a C++ program lacks. Only a program with large stack frames shows the stack clash protection."""
         code = self.code()
         found = {
+            "immediate binding": re.search(r"BIND_NOW|Flags:.* NOW", self.headers),
             "the stack protector": "__stack_chk_fail" in self.imports,
             "fortified calls": any(name.endswith("_chk") for name in self.imports),
             "the standard library's assertions": any("__glibcxx_assert_fail" in name for name in self.imports),
