@@ -66,6 +66,9 @@ struct Exchange::Impl {
   void drop_banned(TimePoint now);
   void update_waves(TimePoint now);
   void retire(const Swarm& swarm);
+  void destroy_ended() {
+    swarms.destroy_ended([this](const Swarm& swarm) { retire(swarm); });
+  }
   /// Closes the oldest swarms without readers, so that one more swarm fits.
   void close_idle_swarms(TimePoint now);
   [[nodiscard]] std::span<const NodeId> members() const {
@@ -112,6 +115,7 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
 
 // Inputs set flags; here they become dials, requests and wants, until nothing changes any more.
 void Exchange::Impl::settle_woken(TimePoint now) {
+  destroy_ended();
   if (const auto drains = context.sessions.relay_drains();
       std::exchange(relay_drains, drains) != drains)
     static_cast<void>(swarms.wake_all());
@@ -119,9 +123,10 @@ void Exchange::Impl::settle_woken(TimePoint now) {
   drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
-    swarms.settle(now, [this](const Swarm& swarm) { retire(swarm); });
+    swarms.settle(now);
+    destroy_ended();
     segments.settle(now);
-  } while (drain_claims(now) || context.bans.has_unapplied());
+  } while (drain_claims(now) || context.bans.has_unapplied() || swarms.has_woken());
 }
 
 void Exchange::Impl::update_waves(TimePoint now) {
@@ -223,7 +228,6 @@ void Exchange::Impl::retire(const Swarm& swarm) {
         session->served.add(swarm.blob().tag(), swarm.blob().key().digest);
     }
   }
-  context.routes.remove_fetches_of(swarm.blob().id());
 }
 
 void Exchange::Impl::close_idle_swarms(TimePoint now) {
@@ -538,7 +542,7 @@ void Exchange::end_batch(TimePoint now) {
 
 std::size_t Exchange::awaited_frames(SessionId session) const {
   const Session* found = impl_->context.sessions.find(session);
-  return found == nullptr ? 0 : found->asked_blocks;
+  return found == nullptr ? 0 : found->asked_blocks.count();
 }
 
 void Exchange::group_opened(TimePoint now) {
@@ -593,7 +597,7 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   impl_->context.paces.add_received(frame.length);
   impl_->context.downlink.received(now, frame.length, true,
                                    swarm->state().readers.are_all_prefetch());
-  const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
+  const bool was_full = entry->asked_blocks.count() >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);
   if (was_full) {
@@ -838,6 +842,22 @@ ExchangeStats Exchange::stats() const {
   return stats;
 }
 
+Holdings Exchange::holdings() const {
+  const ExchangeContext& context = impl_->context;
+  std::uint64_t request_slots = 0;
+  for (const auto& [id, session] : context.sessions.all())
+    request_slots += session.asked_blocks.count();
+  return {{"swarms", impl_->swarms.all().size()},
+          {"segment_requests", impl_->segments.size()},
+          {"request_slots", request_slots},
+          {"chunk_buffer_bytes", context.buffered_bytes.count()},
+          {"claims", impl_->claims.want_count()},
+          {"permits", impl_->claims.permit_count()},
+          {"leases", impl_->leases.held_count()},
+          {"origin_places", context.origins.place_count()},
+          {"routes", context.routes.size()}};
+}
+
 std::vector<Digest> Exchange::tainted(TimePoint now) const {
   return impl_->context.tainted.list(now);
 }
@@ -867,10 +887,12 @@ void Exchange::check_invariants() const {
   for (const auto& [id, swarm] : impl_->swarms.all()) {
     bytes += swarm->state().assembler.downloads().bytes();
   }
-  WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes);
+  WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes.count());
+  if (impl_->swarms.all().empty() && impl_->segments.size() == 0)
+    WAGGLE_ASSERT(describe_held(holdings()).empty());
   WAGGLE_ASSERT(bytes <= impl_->config.tuning.swarm.pulls.buffer_bytes_max);
   for (const auto& [id, session] : impl_->context.sessions.all()) {
-    WAGGLE_ASSERT(session.asked_blocks <= limits::requests_per_peer_max);
+    WAGGLE_ASSERT(session.asked_blocks.count() <= limits::requests_per_peer_max);
     WAGGLE_ASSERT(session.unsent_blocks <= limits::requests_per_peer_max);
   }
 }

@@ -10,6 +10,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/crypto/siphash.hpp"
 #include "base/digest.hpp"
+#include "base/holdings.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "content/origin_pace.hpp"
@@ -545,6 +546,8 @@ class Exchange {
   [[nodiscard]] bool is_chunk_near(TimePoint now, SwarmId swarm, ChunkIndex chunk) const;
   [[nodiscard]] bool is_proven(SwarmId swarm) const;
   [[nodiscard]] ExchangeStats stats() const;
+  /// The swarms, and what they and the segment requests have taken. O(sessions + origins).
+  [[nodiscard]] Holdings holdings() const;
   /// How busy the node is with uploads, for its probes to tell: 0 = idle, 255 = at least
   /// limits::upload_blocks_busy blocks wait for their sockets. O(sessions); 0 unless
   /// config.reports_sent_blocks.

@@ -62,7 +62,7 @@ struct ExchangeContext {
   TaintedDigests tainted;
   DisputeArchive archive;
   std::map<Digest, std::uint64_t> complete;  ///< the blobs that this node can serve, with sizes
-  std::uint64_t buffered_bytes = 0;          ///< of the chunks that all swarms have begun
+  Tally buffered_bytes;                      ///< of the chunks that all swarms have begun
 };
 
 }  // namespace waggle::transfer

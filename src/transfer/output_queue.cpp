@@ -25,16 +25,12 @@ void OutputQueue::announce(SessionId session, Session* entry, RelayMessage messa
   emit(SendControl{session, encode(message)});
 }
 
-void OutputQueue::send_request(TimePoint now, SessionId session, const RequestMessage& request) {
+Tally::Share OutputQueue::send_request(TimePoint now, SessionId session,
+                                       const RequestMessage& request) {
   Session& entry = *sessions_.find(session);
-  ++entry.asked_blocks;
   entry.last_used = now;
   send(session, request);
-}
-
-void OutputQueue::free_request_slots(SessionId session, std::uint32_t count) {
-  if (Session* entry = sessions_.find(session))
-    entry->asked_blocks -= std::min(entry->asked_blocks, count);
+  return entry.asked_blocks.take(1);
 }
 
 void OutputQueue::send_relayed(TimePoint now, SendBlock block) {

@@ -27,10 +27,10 @@ class OutputQueue {
   /// Leaves out a long list of hops that the session has just carried. Unless the session is wide,
   /// a wide stripe is announced block by block.
   void send(SessionId session, RelayMessage message);
-  /// Takes one of the session's request slots. @pre the session is up and has a free slot
-  void send_request(TimePoint now, SessionId session, const RequestMessage& request);
-  /// Requests were answered or given up. The session may be gone.
-  void free_request_slots(SessionId session, std::uint32_t count);
+  /// Returns one of the session's request slots, to be kept until the request is answered or given
+  /// up. @pre the session is up and has a free slot
+  [[nodiscard]] Tally::Share send_request(TimePoint now, SessionId session,
+                                          const RequestMessage& request);
   /// Queues a relayed frame, in blocks unless the session is wide. @pre its session is up
   void send_relayed(TimePoint now, SendBlock block);
   /// Returns true if the requested block is to be sent. Otherwise the peer is told BUSY.

@@ -511,6 +511,10 @@ std::vector<NodeId> Claims::registrars(const Digest& digest) const {
   return impl_->ranked(digest, 1);
 }
 
+std::size_t Claims::want_count() const { return impl_->seekers.size(); }
+
+std::size_t Claims::permit_count() const { return impl_->permits.own_count(); }
+
 bool Claims::holds_permit(const PermitId& permit) const { return impl_->permits.holds(permit); }
 
 std::vector<NodeId> Claims::host_registrars(const std::string& origin) const {

@@ -168,6 +168,10 @@ class Claims {
   // Memory reads.
   [[nodiscard]] std::vector<NodeId> registrars(const Digest& digest) const;
   [[nodiscard]] bool holds_permit(const PermitId& permit) const;
+  /// The blobs that this node wants. Its claims end with its want.
+  [[nodiscard]] std::size_t want_count() const;
+  /// The permits that this node holds or has asked for.
+  [[nodiscard]] std::size_t permit_count() const;
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;
   struct Stats {
     std::uint64_t granted = 0, waited = 0, takeover = 0, messages_sent = 0;

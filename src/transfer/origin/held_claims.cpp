@@ -27,6 +27,11 @@ HeldClaims::HeldClaims(const BlobState& blob, const FetchTable& fetches,
   routes_.add_claimant(tag_, blob_.id());
 }
 
+HeldClaims::~HeldClaims() {
+  withdraw(blob_.ended_at(), false);
+  routes_.remove_claimant(tag_);
+}
+
 std::optional<ExtentIndex> HeldClaims::next_missing(std::size_t from) const {
   const Bitfield& done = blob_.extents_done();
   for (auto i = done.find(false, from); i; i = done.find(false, *i + 1)) {
@@ -133,13 +138,6 @@ void HeldClaims::change_key() {
   if (scope_ != 0) key_.origin += " zone:" + std::to_string(scope_);
   tag_ = key_.tag();
   routes_.add_claimant(tag_, blob_.id());
-}
-
-void HeldClaims::close(TimePoint now) {
-  withdraw(now, false);
-  routes_.remove_claimant(tag_);
-  owned_.clear();
-  to_fetch_.clear();
 }
 
 void HeldClaims::check_invariants() const {

@@ -30,6 +30,10 @@ class HeldClaims {
   HeldClaims(const BlobState& blob, const FetchTable& fetches, const UpstreamStatus& upstream,
              PendingWork& work, Claims& claims, SwarmRoutes& routes, const LocalNode& node,
              Prng& prng);
+  /// Withdraws the WANT, which releases all claims.
+  ~HeldClaims();
+  HeldClaims(const HeldClaims&) = delete;
+  HeldClaims& operator=(const HeldClaims&) = delete;
 
   /// The tag under which the swarm claims: the blob's own, or a separate one during recovery.
   [[nodiscard]] const SwarmTag& tag() const { return tag_; }
@@ -93,8 +97,6 @@ class HeldClaims {
   void use_recovery_key();
   /// Claims are shared only by nodes with the same ZonePlan::origin_scope. Releases those held.
   void set_scope(TimePoint now, std::uint64_t scope);
-  /// The swarm ends.
-  void close(TimePoint now);
 
   void report_done(TimePoint now, ExtentIndex extent) { claims_.extent_done(now, tag_, extent); }
   /// See Claims::progress.

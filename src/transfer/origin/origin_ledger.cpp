@@ -18,6 +18,12 @@ content::OriginPace OriginLedger::pace(const std::string& origin) const {
   return known == nullptr ? content::OriginPace() : (*known)->pace();
 }
 
+std::size_t OriginLedger::place_count() const {
+  std::size_t count = 0;
+  for (const auto& [origin, window] : windows_) count += window->place_count();
+  return count;
+}
+
 std::uint64_t OriginLedger::bytes(const std::string& origin) const {
   const std::uint64_t* bytes = find_in(bytes_, origin);
   return bytes == nullptr ? 0 : *bytes;

@@ -23,6 +23,9 @@ class OriginLedger {
   /// See OriginWindow::pace. Creates no window.
   [[nodiscard]] content::OriginPace pace(const std::string& origin) const;
 
+  /// The sum of OriginWindow::place_count.
+  [[nodiscard]] std::size_t place_count() const;
+
   void add_bytes(const std::string& origin, std::uint64_t bytes) { bytes_[origin] += bytes; }
   [[nodiscard]] std::uint64_t bytes(const std::string& origin) const;
   /// The origin gave a swarm nothing for some time, so later swarms give up after one failure.

@@ -40,6 +40,9 @@ class OriginRequests {
                  FetchTable& fetches, const UpstreamStatus& upstream, ChunkAssembler& assembler,
                  const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
                  Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
+  ~OriginRequests() { abandon_all(blob_.ended_at()); }
+  OriginRequests(const OriginRequests&) = delete;
+  OriginRequests& operator=(const OriginRequests&) = delete;
 
   /// @param is_slicing  a chunk that the origin has begun to send is not asked of slow holders too
   void note_lazy_reader(bool is_slicing) {
@@ -113,7 +116,8 @@ class OriginRequests {
       if (!fetch.canceled && matches(fetch)) cancel(now, id);
     }
   }
-  /// Cancels and forgets all fetches, so that whatever they still deliver is ignored.
+  /// Cancels and forgets all fetches, so that whatever they still deliver is ignored. Returns all
+  /// permits, leases and places in the window.
   void abandon_all(TimePoint now);
   /// Removes a fetch that has ended and frees its undelivered chunks. Returns it, if it was known.
   std::optional<SwarmFetch> remove(TimePoint now, FetchId id);

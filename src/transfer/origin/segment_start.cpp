@@ -42,8 +42,7 @@ bool SegmentStart::is_worth_finishing() const {
 
 SegmentQueue::State SegmentStart::state() const {
   using State = SegmentQueue::State;
-  if (blob_.is_ended() || readers_.empty() || (blob_.size() && !readers_.next_wanted(0)))
-    return State::none;
+  if (readers_.empty() || (blob_.size() && !readers_.next_wanted(0))) return State::none;
   if (upstream_.is_queued())
     return readers_.are_all_prefetch() ? State::queued_prefetch : State::queued;
   if (!fetches_.is_fetching()) return State::awaited;

@@ -23,6 +23,9 @@ class SegmentStart {
         held_(held),
         window_(window),
         lifecycle_(lifecycle) {}
+  ~SegmentStart() { window_.segments().set(blob_.id(), SegmentQueue::State::none); }
+  SegmentStart(const SegmentStart&) = delete;
+  SegmentStart& operator=(const SegmentStart&) = delete;
 
   void expect_size(std::uint64_t size) {
     size_ = size;
@@ -34,7 +37,7 @@ class SegmentStart {
   void begin_own(TimePoint now);
   /// Due before the swarm starts any request.
   void advance(TimePoint now);
-  /// Due afterwards, and when the swarm has ended.
+  /// Due afterwards.
   void report() { window_.segments().set(blob_.id(), state()); }
   /// True if a segment that was only read ahead should be finished without its reader.
   [[nodiscard]] bool is_worth_finishing() const;

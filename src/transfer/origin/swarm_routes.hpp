@@ -15,15 +15,13 @@ class SwarmRoutes {
   /// Returns a new id for a request of this swarm.
   FetchId add_fetch(SwarmId swarm) { return fetches_.emplace(new_fetch_id(), swarm).first->first; }
   void remove_fetch(FetchId fetch) { fetches_.erase(fetch); }
-  void remove_fetches_of(SwarmId swarm) {
-    std::erase_if(fetches_, [&](const auto& entry) { return entry.second == swarm; });
-  }
   void add_claimant(const SwarmTag& tag, SwarmId swarm) { claimants_[tag] = swarm; }
   void remove_claimant(const SwarmTag& tag) { claimants_.erase(tag); }
   /// nullptr if the fetch is unknown.
   [[nodiscard]] const SwarmId* swarm_of(FetchId fetch) const { return find_in(fetches_, fetch); }
   /// The swarms by the tag under which they claim.
   [[nodiscard]] const std::map<SwarmTag, SwarmId>& claimants() const { return claimants_; }
+  [[nodiscard]] std::size_t size() const { return fetches_.size() + claimants_.size(); }
 
  private:
   std::uint64_t next_fetch_ = 1;

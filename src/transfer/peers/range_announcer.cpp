@@ -18,8 +18,8 @@ void RangeAnnouncer::announce() {
   }
 }
 
-void RangeAnnouncer::withdraw() {
-  for (const auto& [other, version] : std::exchange(told_, {})) {
+RangeAnnouncer::~RangeAnnouncer() {
+  for (const auto& [other, version] : told_) {
     const auto session = out_.sessions().newest(other);
     if (session && !blob_.is_cached()) out_.send(*session, CloseMessage{blob_.tag()});
   }

@@ -15,6 +15,10 @@ class RangeAnnouncer {
   RangeAnnouncer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                  CandidateSet& candidates, OutputQueue& out)
       : node_(node), blob_(blob), readers_(readers), candidates_(candidates), out_(out) {}
+  /// Withdraws the statement.
+  ~RangeAnnouncer();
+  RangeAnnouncer(const RangeAnnouncer&) = delete;
+  RangeAnnouncer& operator=(const RangeAnnouncer&) = delete;
 
   /// Tells those who have not heard the current ranges. Must precede an OPEN, whose receiver would
   /// otherwise push everything.
@@ -24,8 +28,6 @@ class RangeAnnouncer {
     told_.erase(node);
     row_version_.reset();
   }
-  /// The swarm has ended.
-  void withdraw();
 
  private:
   [[nodiscard]] WantRangesMessage statement() const;

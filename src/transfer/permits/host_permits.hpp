@@ -80,6 +80,7 @@ class HostPermits {
 
   // Memory reads.
   [[nodiscard]] bool holds(const PermitId& permit) const;
+  [[nodiscard]] std::size_t own_count() const { return where_.size(); }
   [[nodiscard]] std::vector<NodeId> registrars(const std::string& host) const;
   void check_invariants() const;
 

@@ -58,6 +58,8 @@ class Leases {
   /// True if another node held the chunk's lease a moment ago.
   [[nodiscard]] bool is_denied(const SwarmTag& tag, std::uint32_t chunk) const;
   [[nodiscard]] bool is_registrar_silent(const Digest& digest) const;
+  /// The blobs of which this node has leased chunks.
+  [[nodiscard]] std::size_t held_count() const { return held_.size(); }
 
   void handle_message(TimePoint now, const NodeId& from, const LeaseMessage& message);
   void member_gone(const NodeId& node) { silent_.erase(node); }

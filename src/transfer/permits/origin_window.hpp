@@ -109,6 +109,10 @@ class OriginWindow {
     return now < delivering_until_ || has_spent(now);
   }
   [[nodiscard]] const ConcurrencyLimit& limit() const { return limit_; }
+  /// The open requests, and the places that swarms take while they wait or claim.
+  [[nodiscard]] std::size_t place_count() const {
+    return open_.size() + starving_.size() + claiming_.size() + segments_.size();
+  }
 
  private:
   struct Open {

@@ -40,6 +40,8 @@ class SegmentQueue {
     return room > static_cast<std::size_t>(std::ranges::count(states_, State::awaited, state_of));
   }
 
+  [[nodiscard]] std::size_t size() const { return states_.size(); }
+
  private:
   std::map<SwarmId, State> states_;
 };

@@ -31,6 +31,7 @@ class SegmentRequests {
   void ended(TimePoint now, FetchId id, const FetchEnd& end);
   /// Starts the requests that have room and a permit.
   void settle(TimePoint now);
+  [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
  private:
   enum class State : std::uint8_t { queued, awaits_permit, open };

@@ -43,7 +43,8 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
                             std::size_t block) {
   const Session& session = *out_.sessions().find(peer.session);
   const std::uint32_t step = out_.sessions().relay_frame_bytes();
-  if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
+  if (session.asked_blocks.count() + block_bytes / step > limits::requests_per_peer_max)
+    return false;
   if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
   relays_.narrow(chunk)->asked.insert(peer.session);  // the answer counts even after a BUSY
   relays_.find_arriving(chunk)->awaited.insert(peer.session);
@@ -53,9 +54,8 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
   const auto begin = static_cast<std::uint32_t>(block) * block_bytes;
   const std::uint32_t length = stripe_length(blob_.layout(), chunk, block);
   for (std::uint32_t at = 0; at < length; at += step) {
-    ++added.waiting;
-    out_.send_request(now, peer.session,
-                      {blob_.tag(), chunk, begin + at, std::min(step, length - at), false});
+    added.slots.add(out_.send_request(
+        now, peer.session, {blob_.tag(), chunk, begin + at, std::min(step, length - at), false}));
   }
   return true;
 }
@@ -63,16 +63,17 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
 bool BlockRequests::request_chunk(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk,
                                   std::uint32_t width) {
   const std::size_t count = stripe_count(blob_.layout(), chunk, width);
-  if (out_.sessions().find(peer.session)->asked_blocks + count > limits::requests_per_peer_max ||
+  if (out_.sessions().find(peer.session)->asked_blocks.count() + count >
+          limits::requests_per_peer_max ||
       !relays_.begin_arriving(now, chunk, width))
     return false;
   if (!list_.has_links()) list_.request(now, peer);
   const std::size_t blocks = width / block_bytes;
   for (std::uint32_t i = 0; i < count; ++i) {
-    requests_.push_back({peer.session, chunk, i * blocks, now, 1, blocks});
-    out_.send_request(
-        now, peer.session,
-        {blob_.tag(), chunk, i * width, stripe_length(blob_.layout(), chunk, i, width), false});
+    const RequestMessage request{blob_.tag(), chunk, i * width,
+                                 stripe_length(blob_.layout(), chunk, i, width), false};
+    requests_.push_back({peer.session, chunk, i * blocks, now,
+                         out_.send_request(now, peer.session, request), blocks});
   }
   return true;
 }
@@ -84,8 +85,8 @@ bool BlockRequests::frame_received(TimePoint now, SessionId session, const Block
   });
   if (request == requests_.end()) return false;
   const TimePoint since = request->since;
-  out_.free_request_slots(session, 1);
-  if (--request->waiting == 0) {
+  request->slots.give_back(1);
+  if (request->slots.count() == 0) {
     stop_awaiting(relays_, frame.chunk, session);
     requests_.erase(request);
   }
@@ -127,7 +128,6 @@ void BlockRequests::reset() {
 void BlockRequests::forget_if(const std::function<bool(const Request&)>& matches) {
   std::erase_if(requests_, [&](const Request& request) {
     if (!matches(request)) return false;
-    out_.free_request_slots(request.session, request.waiting);
     stop_awaiting(relays_, request.chunk, request.session);
     return true;
   });

@@ -48,7 +48,7 @@ class BlockRequests {
     ChunkIndex chunk{};
     std::size_t block = 0;
     TimePoint since{};
-    std::uint32_t waiting = 0;  ///< frames that have not come
+    Tally::Share slots{};  ///< one for each frame that has not come
     std::size_t block_count = 1;
   };
 

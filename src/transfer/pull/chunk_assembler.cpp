@@ -7,14 +7,13 @@
 namespace waggle::transfer {
 
 ChunkAssembler::ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
-                               OutputQueue& out, std::uint64_t& buffered_bytes)
-    : blob_(blob), fetches_(fetches), work_(work), out_(out), buffered_bytes_(buffered_bytes) {}
+                               OutputQueue& out, Tally& buffered_bytes)
+    : blob_(blob), fetches_(fetches), work_(work), out_(out), downloads_(buffered_bytes) {}
 
 Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& node,
                                 ChunkIndex chunk, TimePoint deadline) {
   const auto size = static_cast<std::uint32_t>(blob_.layout().chunk_size(chunk));
   downloads_.start(source, node, chunk, size, now, deadline);
-  buffered_bytes_ += size;
   if (!unassigned_.reset(to_value(chunk)) && source != relay_source) ++out_.stats().hedges_peer;
   return *downloads_.find(source, chunk);
 }
@@ -24,23 +23,18 @@ std::optional<Download> ChunkAssembler::take_submitted(SessionId source, ChunkIn
   // The driver keeps a relay buffer until it is told to drop it.
   if (found == nullptr && source == relay_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
   if (found == nullptr || !found->submitted) return std::nullopt;
-  Download download = *found;
-  buffered_bytes_ -= download.size;
-  downloads_.erase(source, chunk);
-  return download;
+  return downloads_.remove(source, chunk);
 }
 
 void ChunkAssembler::make_late(SessionId source, ChunkIndex chunk) {
   ++out_.stats().request_timeouts;
-  out_.free_request_slots(source, downloads_.make_late(source, chunk));
+  downloads_.make_late(source, chunk);
   refresh(chunk);
 }
 
 void ChunkAssembler::drop(SessionId source, ChunkIndex chunk) {
-  const Download* download = downloads_.find(source, chunk);
-  if (download == nullptr) return;
-  buffered_bytes_ -= download->size;
-  out_.free_request_slots(source, downloads_.erase(source, chunk));
+  if (downloads_.find(source, chunk) == nullptr) return;
+  downloads_.remove(source, chunk);
   out_.emit(DropBuffer{blob_.id(), chunk, source});
   refresh(chunk);
 }
@@ -72,31 +66,26 @@ void ChunkAssembler::drop_all() {
 
 bool ChunkAssembler::send_requests(TimePoint now, SessionId session, bool crec_wanted) {
   const Session& entry = *out_.sessions().find(session);
-  while (entry.asked_blocks < limits::requests_per_peer_max) {
+  while (entry.asked_blocks.count() < limits::requests_per_peer_max) {
     const auto block = downloads_.next_request(session);
     if (!block) return true;
-    out_.send_request(now, session,
-                      {blob_.tag(), block->chunk, block->offset, block->length, crec_wanted});
+    const RequestMessage request{blob_.tag(), block->chunk, block->offset, block->length,
+                                 crec_wanted};
+    find(session, block->chunk)->slots.add(out_.send_request(now, session, request));
   }
   return false;
 }
 
-Downloads::Block ChunkAssembler::receive_block(SessionId session, const BlockFrame& frame,
-                                               const Download& download) {
-  const bool was_active = download.state == Download::State::active;
+Downloads::Block ChunkAssembler::receive_block(SessionId session, const BlockFrame& frame) {
   const auto result = downloads_.block(session, frame.chunk, frame.offset, frame.length);
-  if (result == Downloads::Block::unwanted) {
-    ++out_.stats().duplicate_blocks;
-  } else if (was_active) {
-    out_.free_request_slots(session, 1);
-  }
+  if (result == Downloads::Block::unwanted) ++out_.stats().duplicate_blocks;
   return result;
 }
 
 bool ChunkAssembler::awaits_batch(SessionId session) const {
   const Session* entry = out_.sessions().find(session);
   WAGGLE_ASSERT(entry != nullptr);
-  return entry->asked_blocks > limits::requests_per_peer_max / 4 * 3 &&
+  return entry->asked_blocks.count() > limits::requests_per_peer_max / 4 * 3 &&
          downloads_.active_of(session) > 0;
 }
 

@@ -17,12 +17,11 @@
 
 namespace waggle::transfer {
 
-/// Keeps three accounts in step with its downloads: the node's buffer budget, the sessions' request
-/// slots and the set of unassigned chunks.
+/// Keeps the set of unassigned chunks in step with its downloads.
 class ChunkAssembler {
  public:
   ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
-                 OutputQueue& out, std::uint64_t& buffered_bytes);
+                 OutputQueue& out, Tally& buffered_bytes);
 
   /// Starts a download of the chunk from a session or from relay_source, and marks it as assigned.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
@@ -53,9 +52,8 @@ class ChunkAssembler {
   void drop_all();
   /// Requests blocks of the session's downloads. Returns true if request slots are left over.
   bool send_requests(TimePoint now, SessionId session, bool crec_wanted);
-  /// Like add_block(), for a requested block of `download`. Frees its request slot.
-  Downloads::Block receive_block(SessionId session, const BlockFrame& frame,
-                                 const Download& download);
+  /// Like add_block(), for a requested block.
+  Downloads::Block receive_block(SessionId session, const BlockFrame& frame);
   /// See Downloads::block.
   Downloads::Block add_block(SessionId source, ChunkIndex chunk, std::uint32_t offset,
                              std::uint32_t length) {
@@ -92,7 +90,7 @@ class ChunkAssembler {
            find(relay_source, chunk) == nullptr;
   }
   /// Bytes of the chunk buffers of all swarms of this node.
-  [[nodiscard]] std::uint64_t node_buffered_bytes() const { return buffered_bytes_; }
+  [[nodiscard]] std::uint64_t node_buffered_bytes() const { return downloads_.node_bytes(); }
   /// True if one peer alone is asked for the chunk and has sent less than half of it in `patience`.
   /// Flows share a full link unevenly.
   [[nodiscard]] bool is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const;
@@ -120,7 +118,6 @@ class ChunkAssembler {
   const FetchTable& fetches_;
   PendingWork& work_;
   OutputQueue& out_;
-  std::uint64_t& buffered_bytes_;
 
   Downloads downloads_;
   Bitfield unassigned_;

@@ -21,7 +21,7 @@ void Downloads::start(SessionId session, const NodeId& node, ChunkIndex chunk, s
   WAGGLE_ASSERT(added);
   auto& sources = by_chunk_[chunk];
   sources.insert(std::lower_bound(sources.begin(), sources.end(), session), session);
-  bytes_ += size;
+  bytes_.add(memory_.take(size));
 }
 
 void Downloads::extend(SessionId session, TimePoint deadline) {
@@ -54,29 +54,27 @@ Downloads::Block Downloads::block(SessionId session, ChunkIndex chunk, std::uint
     return Block::unwanted;
   }
   if (!download->received.set(block)) return Block::unwanted;
+  download->slots.give_back(1);
   if (!download->received.all()) return Block::stored;
   download->state = Download::State::verifying;
   return Block::complete;
 }
 
-std::uint32_t Downloads::make_late(SessionId session, ChunkIndex chunk) {
+void Downloads::make_late(SessionId session, ChunkIndex chunk) {
   Download* download = find(session, chunk);
-  if (download == nullptr || download->state != Download::State::active) return 0;
-  const std::uint32_t waiting = waiting_blocks(*download);
+  if (download == nullptr || download->state != Download::State::active) return;
+  download->slots = {};
   download->state = Download::State::late;
-  return waiting;
 }
 
-std::uint32_t Downloads::erase(SessionId session, ChunkIndex chunk) {
-  const auto it = downloads_.find({session, chunk});
-  if (it == downloads_.end()) return 0;
-  const std::uint32_t waiting = waiting_blocks(it->second);
-  bytes_ -= it->second.size;
-  downloads_.erase(it);
+Download Downloads::remove(SessionId session, ChunkIndex chunk) {
+  Download download = std::move(downloads_.extract({session, chunk}).mapped());
+  bytes_.give_back(download.size);
+  download.slots = {};
   const auto sources = by_chunk_.find(chunk);
   std::erase(sources->second, session);
   if (sources->second.empty()) by_chunk_.erase(sources);
-  return waiting;
+  return download;
 }
 
 Download* Downloads::find(SessionId session, ChunkIndex chunk) {
@@ -141,16 +139,12 @@ std::vector<Downloads::Key> Downloads::overdue(TimePoint now) const {
   return keys;
 }
 
-std::uint32_t Downloads::waiting_blocks(const Download& download) {
-  if (download.state != Download::State::active) return 0;
-  return download.next_block - static_cast<std::uint32_t>(download.received.count());
-}
-
 void Downloads::check_invariants() const {
   std::uint64_t bytes = 0;
   std::size_t sources = 0;
   for (const auto& [key, download] : downloads_) {
     bytes += download.size;
+    WAGGLE_ASSERT(download.slots.count() + download.received.count() <= download.next_block);
     WAGGLE_ASSERT(download.received.size() == (download.size + download.unit - 1) / download.unit);
     WAGGLE_ASSERT(download.next_block <= download.received.size());
     const auto it = by_chunk_.find(key.second);
@@ -158,7 +152,7 @@ void Downloads::check_invariants() const {
     WAGGLE_ASSERT(std::binary_search(it->second.begin(), it->second.end(), key.first));
   }
   for (const auto& [chunk, sessions] : by_chunk_) sources += sessions.size();
-  WAGGLE_ASSERT(bytes == bytes_);
+  WAGGLE_ASSERT(bytes == bytes_.count());
   WAGGLE_ASSERT(sources == downloads_.size());
 }
 

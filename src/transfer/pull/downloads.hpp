@@ -5,6 +5,7 @@
 #include "base/bitfield.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
+#include "base/tally.hpp"
 #include "base/time.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/verify/proof.hpp"
@@ -37,6 +38,7 @@ struct Download {
   std::uint32_t unit = block_bytes;  ///< requested or relayed together; here that is a block
   Bitfield received;                 ///< per block
   std::uint32_t next_block = 0;      ///< first block not asked yet
+  Tally::Share slots;                ///< of its session: one for each block that is awaited
   TimePoint started{};
   TimePoint deadline{};
   ChunkProof proof;  ///< what it was handed to the driver with
@@ -61,6 +63,9 @@ class Downloads {
   enum class Block : std::uint8_t { unwanted, stored, complete };
   using Key = std::pair<SessionId, ChunkIndex>;
 
+  /// @param memory  counts the bytes of the buffers; must outlive the object
+  explicit Downloads(Tally& memory) : memory_(memory) {}
+
   /// @pre no download of the chunk from this session exists; size > 0
   void start(SessionId session, const NodeId& node, ChunkIndex chunk, std::uint32_t size,
              TimePoint now, TimePoint deadline);
@@ -70,12 +75,12 @@ class Downloads {
   /// The next block to ask of this session, lowest chunk number first of those begun; nullopt: all
   /// asked.
   [[nodiscard]] std::optional<BlockRequest> next_request(SessionId session);
-  /// A block came. `complete`: the last one; the state is then verifying.
+  /// A block came, and frees its slot. `complete`: the last one; the state is then verifying.
   Block block(SessionId session, ChunkIndex chunk, std::uint32_t offset, std::uint32_t length);
-  /// Gives up on an active download. @return how many of its blocks were asked and have not come
-  std::uint32_t make_late(SessionId session, ChunkIndex chunk);
-  /// Forgets it. @return blocks asked and not received, counted as active only
-  std::uint32_t erase(SessionId session, ChunkIndex chunk);
+  /// Gives up on an active download, and frees its request slots.
+  void make_late(SessionId session, ChunkIndex chunk);
+  /// Removes and returns it, without its slots. @pre it exists
+  Download remove(SessionId session, ChunkIndex chunk);
 
   [[nodiscard]] Download* find(SessionId session, ChunkIndex chunk);
   /// Chunks of this session, ascending, in any state.
@@ -92,17 +97,18 @@ class Downloads {
   /// Downloads not handed to the driver whose deadline has passed.
   [[nodiscard]] std::vector<Key> overdue(TimePoint now) const;
   /// Bytes of all chunks begun.
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_.count(); }
+  /// The same of all swarms of the node.
+  [[nodiscard]] std::uint64_t node_bytes() const { return memory_.count(); }
   [[nodiscard]] bool empty() const { return downloads_.empty(); }
   [[nodiscard]] const std::map<Key, Download>& all() const { return downloads_; }
   void check_invariants() const;
 
  private:
-  [[nodiscard]] static std::uint32_t waiting_blocks(const Download& download);
-
+  Tally& memory_;
   std::map<Key, Download> downloads_;
   std::map<ChunkIndex, std::vector<SessionId>> by_chunk_;
-  std::uint64_t bytes_ = 0;
+  Tally::Share bytes_;
 };
 
 }  // namespace waggle::transfer

@@ -35,7 +35,7 @@ void ResponseHandler::on_crec(TimePoint now, SessionId session, const NodeId& no
   if (download == nullptr || download->submitted || download->crec) return;
   if (verifier_.offer_crec(now, node, source, message)) return;
   peers_.mark_unprovable(session, node, chunk);
-  return is_repair ? relays_.end_repair(*relayed) : assembler_.drop(session, chunk);
+  return is_repair ? relayed->repair.reset() : assembler_.drop(session, chunk);
 }
 
 void ResponseHandler::on_vouch(SessionId session, const VouchMessage& message) {
@@ -56,7 +56,7 @@ void ResponseHandler::on_reject(TimePoint now, SessionId session, const NodeId& 
   blocks_.forget(session, chunk);
   RelayedChunk* relayed = relays_.find_arriving(chunk);
   if (relayed != nullptr && relayed->repair && relayed->repair->session == session)
-    relays_.end_repair(*relayed);
+    relayed->repair.reset();
 }
 
 void ResponseHandler::on_busy(TimePoint now, SessionId session, const NodeId& node,
@@ -100,7 +100,7 @@ void ResponseHandler::expire(TimePoint now) {
 
 std::optional<BlockBuffer> ResponseHandler::on_block(TimePoint now, SessionId session,
                                                      const BlockFrame& frame, Download& download) {
-  const auto result = assembler_.receive_block(session, frame, download);
+  const auto result = assembler_.receive_block(session, frame);
   if (result == Downloads::Block::unwanted) return std::nullopt;
   if (now - download.started < tuning().block_credit) progress_.block_arrived(now, frame.chunk);
   if (const SwarmPeer* peer = peers_.responded(session, download.node)) {

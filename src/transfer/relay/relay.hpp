@@ -7,6 +7,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
+#include "base/tally.hpp"
 #include "base/time.hpp"
 #include "transfer/relay/hop_name.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -300,8 +301,8 @@ struct RelayedChunk {
   /// Blocks that did not come are asked of one peer that has the chunk.
   struct Repair {
     SessionId session{};
-    std::uint32_t waiting = 0;  ///< blocks asked and not received
     TimePoint deadline{};
+    Tally::Share slots{};  ///< one for each block that was asked for and has not come
   };
   std::optional<Repair> repair;
   std::multiset<SessionId> awaited;  ///< once for each open request of BlockRequests

@@ -33,8 +33,6 @@ class RelaySupervisor {
   /// store.
   void retire(TimePoint now, ChunkIndex chunk);
   void tick(TimePoint now);
-  /// The swarm closes. The caller drops the downloads.
-  void stop() { relays_.clear_arriving(); }
   /// The blob starts again from nothing: resets all relay state. The caller drops the downloads.
   void reset();
 

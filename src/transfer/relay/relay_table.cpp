@@ -118,7 +118,7 @@ bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t in
   if (assembler_.add_block(relay_source, chunk, relayed.stripe_offset(index),
                            relayed.stripe_length(index)) != Downloads::Block::complete)
     return false;
-  end_repair(relayed);
+  relayed.repair.reset();
   relayed.touched = now;
   return true;
 }
@@ -126,7 +126,6 @@ bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t in
 void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
   RelayedChunk* earlier = find_in(arriving_, chunk);
   if (earlier == nullptr || earlier->attempt >= attempt || download(chunk)->submitted) return;
-  end_repair(*earlier);
   arriving_.erase(chunk);
   assembler_.drop(relay_source, chunk);
 }
@@ -134,7 +133,7 @@ void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
 std::optional<RelayedChunk> RelayTable::take_arriving(ChunkIndex chunk) {
   auto entry = arriving_.extract(chunk);
   if (!entry) return std::nullopt;
-  end_repair(entry.mapped());
+  entry.mapped().repair.reset();
   return std::move(entry.mapped());
 }
 
@@ -195,7 +194,8 @@ void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Rep
     const bool for_proof = i == 0 && crec_wanted && !buffer.crec;
     if (buffer.received.test(i) && !for_proof) continue;
     if (!request_all_missing && !stripe.is_missed()) continue;
-    if (out_.sessions().find(repair.session)->asked_blocks >= limits::requests_per_peer_max) break;
+    if (out_.sessions().find(repair.session)->asked_blocks.count() >= limits::requests_per_peer_max)
+      break;
     const std::uint32_t length = stripe_length(blob_.layout(), chunk, i);
     const bool is_rest_expected = !request_all_missing && !stripe.is_overdue;
     const std::uint32_t from = for_proof ? 0 : stripe.received;
@@ -203,42 +203,31 @@ void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Rep
         for_proof && buffer.received.test(0)
             ? 1
             : std::min(stripe.gap_end(length), is_rest_expected ? stripe.lost_until : length);
-    out_.send_request(now, repair.session,
-                      {blob_.tag(), chunk, static_cast<std::uint32_t>(i) * block_bytes + from,
-                       to - from, crec_wanted});
-    ++repair.waiting;
+    repair.slots.add(
+        out_.send_request(now, repair.session,
+                          {blob_.tag(), chunk, static_cast<std::uint32_t>(i) * block_bytes + from,
+                           to - from, crec_wanted}));
   }
-  if (repair.waiting == 0) return;
-  out_.stats().relay_repairs += repair.waiting;
-  relayed.repair = repair;
+  if (repair.slots.count() == 0) return;
+  out_.stats().relay_repairs += repair.slots.count();
   relayed.asked.insert(repair.session);
+  relayed.repair = std::move(repair);
 }
 
 void RelayTable::cancel_repair(ChunkIndex chunk, RelayedChunk& relayed) {
   out_.send(relayed.repair->session, CancelMessage{blob_.tag(), chunk});
   ++relayed.late_repairs;
-  end_repair(relayed);
-}
-
-void RelayTable::end_repair(RelayedChunk& relayed) {
-  if (!relayed.repair) return;
-  out_.free_request_slots(relayed.repair->session, relayed.repair->waiting);
   relayed.repair.reset();
 }
 
 void RelayTable::end_repairs(SessionId session) {
   for (auto& [chunk, relayed] : arriving_) {
-    if (relayed.repair && relayed.repair->session == session) end_repair(relayed);
+    if (relayed.repair && relayed.repair->session == session) relayed.repair.reset();
   }
 }
 
-void RelayTable::clear_arriving() {
-  for (auto& [chunk, relayed] : arriving_) end_repair(relayed);
-  arriving_.clear();
-}
-
 void RelayTable::reset() {
-  clear_arriving();
+  arriving_.clear();
   departing_.clear();
   stored_.clear();
   early_crecs_.clear();

@@ -141,11 +141,8 @@ class RelayTable {
                     bool request_all_missing, bool crec_wanted);
   /// The repair has missed its deadline.
   void cancel_repair(ChunkIndex chunk, RelayedChunk& relayed);
-  /// Ends the chunk's repair, if it has one, and frees its request slots.
-  void end_repair(RelayedChunk& relayed);
   void end_repairs(SessionId session);
   /// The caller drops the downloads.
-  void clear_arriving();
   void reset();
   void check_invariants() const;
 

@@ -50,8 +50,7 @@ void RepairScheduler::schedule(TimePoint now) {
 
 bool RepairScheduler::block_received(TimePoint now, SessionId session, RelayedChunk& relayed) {
   if (!relayed.repair || relayed.repair->session != session) return false;
-  out_.free_request_slots(session, 1);
-  if (relayed.repair->waiting > 0) --relayed.repair->waiting;
+  relayed.repair->slots.give_back(1);
   relayed.repair->deadline = now + timeout(relayed);
   return true;
 }
@@ -76,7 +75,7 @@ std::vector<const SwarmPeer*> RepairScheduler::find_sources(TimePoint now, Chunk
     if (!peer.is_in_reach || !peers_.can_supply(now, peer, chunk)) continue;
     if (peer.all && !list_.has_links()) list_.request(now, peer);
     const bool has_room =
-        out_.sessions().find(peer.session)->asked_blocks < limits::requests_per_peer_max;
+        out_.sessions().find(peer.session)->asked_blocks.count() < limits::requests_per_peer_max;
     if (!has_room || peer.busy_until > now || !sources_.may_request(now, peer, chunk)) continue;
     (peer.all && is_striped ? scarce : peer.late_until <= now ? prompt : late).push_back(&peer);
   }
@@ -102,7 +101,7 @@ void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relay
     if (std::erase(able, signer) > 0 && !request_all_missing) able = {signer};
   }
   const SessionId session = able[prng_.below(able.size())]->session;
-  relays_.start_repair(now, chunk, {session, 0, now + timeout(relayed)}, request_all_missing,
+  relays_.start_repair(now, chunk, {session, now + timeout(relayed)}, request_all_missing,
                        !list_.has_links());
 }
 

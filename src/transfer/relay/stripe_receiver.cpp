@@ -170,7 +170,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
     stripe.repaired_by = sender;
     stripe_grew(now, chunk, index, *relayed);
   }
-  if (relayed->repair && relayed->repair->waiting == 0) relayed->repair.reset();
+  if (relayed->repair && relayed->repair->slots.count() == 0) relayed->repair.reset();
   if (!relayed->repair) repairs_.schedule(now);
   return place;
 }

@@ -5,6 +5,7 @@
 #include "base/digest.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
+#include "base/tally.hpp"
 #include "base/time.hpp"
 #include "transfer/pull/rate_meter.hpp"
 #include "transfer/pull/served_blobs.hpp"
@@ -29,7 +30,7 @@ struct Session {
   bool is_wide = false;  ///< it takes frames of up to limits::wide_frame_bytes_max
   TimePoint last_used{};
   ServedBlobs served;
-  std::uint32_t asked_blocks = 0;   ///< blocks this node waits for on it
+  Tally asked_blocks;               ///< request slots: blocks this node waits for on it
   TimePoint answered_at{};          ///< when the last of those came
   std::uint32_t unsent_blocks = 0;  ///< blocks the driver has not reported as sent
   TimePoint blocks_moved{};         ///< when it last did, or had none

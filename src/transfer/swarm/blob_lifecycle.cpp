@@ -45,6 +45,7 @@ void BlobLifecycle::restart(TimePoint now) {
 void BlobLifecycle::prove(TimePoint now, const Digest& digest) {
   blob_.mark_proven(digest);
   assembler_.drop_all();
+  blocks_.reset();
   requests_.abandon_all(now);
   blob_.commit(verifier_.ban_liars(now));
 }
@@ -66,14 +67,10 @@ void BlobLifecycle::fail(TimePoint now, SwarmError error) {
 
 void BlobLifecycle::close(TimePoint now, bool discard) {
   if (blob_.is_ended()) return;
-  supervisor_.stop();
-  assembler_.drop_all();
-  requests_.abandon_all(now);
-  held_.close(now);
   verifier_.close();
   // The peers of a blob that stays in the cache go on being served from there.
   if (!blob_.is_cached()) peers_.broadcast_close();
-  blob_.end(discard);
+  blob_.end(now, discard);
 }
 
 void BlobLifecycle::change_size(TimePoint now, std::uint64_t size, bool is_confirmed) {

@@ -37,6 +37,8 @@ class BlobLifecycle {
   /// The driver's answer to CommitBlob.
   void committed(TimePoint now, bool ok);
   void fail(TimePoint now, SwarmError error);
+  /// The exchange destroys the swarm before the next input, and each part then returns what it has
+  /// taken.
   /// @param discard  delete the partial file; otherwise it is kept for a resume
   void close(TimePoint now, bool discard);
 

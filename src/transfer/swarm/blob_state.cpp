@@ -99,10 +99,9 @@ void BlobState::mark_committed() {
   out_.emit(SwarmCommitted{name_.id, digest_, *size_});
 }
 
-void BlobState::end(bool discard) {
-  close_file(discard);
-  work_.claims_changed();
-  is_ended_ = true;
+void BlobState::end(TimePoint now, bool discard) {
+  ended_at_ = now;
+  discards_file_ = discard;
 }
 
 void BlobState::close_file(bool discard) {

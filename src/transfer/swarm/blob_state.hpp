@@ -31,6 +31,10 @@ class BlobState {
  public:
   BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key, TimePoint now,
             PendingWork& work, std::map<Digest, std::uint64_t>& complete);
+  /// Closes the file. The other parts are gone by then, so their fetches are canceled first.
+  ~BlobState() { close_file(discards_file_); }
+  BlobState(const BlobState&) = delete;
+  BlobState& operator=(const BlobState&) = delete;
 
   [[nodiscard]] SwarmId id() const { return name_.id; }
   [[nodiscard]] const SwarmKey& key() const { return name_.key; }
@@ -75,7 +79,10 @@ class BlobState {
   [[nodiscard]] bool is_committed() const { return is_committed_; }
   [[nodiscard]] bool is_cached() const { return is_committed_ && complete_.contains(key().digest); }
   /// True once the swarm has failed or closed.
-  [[nodiscard]] bool is_ended() const { return is_ended_; }
+  [[nodiscard]] bool is_ended() const { return ended_at_.has_value(); }
+  /// The time for the destructors of the swarm's parts. Only a node's exit destroys a running
+  /// swarm.
+  [[nodiscard]] TimePoint ended_at() const { return ended_at_.value_or(began()); }
   /// True after a digest mismatch: only midstate links and this node's own origin bytes count, and
   /// one node fetches the whole blob.
   [[nodiscard]] bool is_recovering() const { return trust_ != Trust::attestations; }
@@ -119,7 +126,7 @@ class BlobState {
   void mark_committed();
   void report_failure(SwarmError error) { out_.emit(SwarmFailed{name_.id, error}); }
   /// @param discard  delete the partial file; otherwise it is kept for a resume
-  void end(bool discard);
+  void end(TimePoint now, bool discard);
   void check_invariants() const;
 
  private:
@@ -155,7 +162,8 @@ class BlobState {
   bool has_foreign_chunks_ = false;
   bool is_proven_ = false;
   bool is_committed_ = false;
-  bool is_ended_ = false;
+  bool discards_file_ = false;
+  std::optional<TimePoint> ended_at_;
 };
 
 }  // namespace waggle::transfer

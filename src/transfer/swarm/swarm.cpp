@@ -450,7 +450,6 @@ void Swarm::tick(TimePoint now) {
 void Swarm::settle(TimePoint now) {
   if (!blob().is_ended()) advance(now);
   if (blob().is_provisional()) control_.segment.report();
-  if (blob().is_ended()) pull_.ranges.withdraw();
 }
 
 void Swarm::advance(TimePoint now) {
@@ -461,6 +460,7 @@ void Swarm::advance(TimePoint now) {
     if (blob().is_ended()) return;
   }
   if (state_.readers.have_container() && !next_range_by_) update_prefetch(now);
+  if (blob().is_ended()) return;
   // After a digest mismatch the origin may be what is wrong, and the holders have proven their
   // copy.
   if (blob().is_recovering()) relay_.sources.set_holders_slow(false);

@@ -1,6 +1,7 @@
 // The parts of a swarm, in six layers. A part holds references only to parts that are declared
 // before it, const where it only reads, and returns results to its caller. The layers do nothing
-// but construct their parts; no part sees a layer, the ExchangeContext or the Swarm.
+// but construct their parts; no part sees a layer, the ExchangeContext or the Swarm. What a part
+// takes from the node returns in its destructor, or with a Tally::Share that it keeps.
 #pragma once
 
 #include "transfer/exchange_context.hpp"

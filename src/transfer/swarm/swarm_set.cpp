@@ -32,11 +32,12 @@ std::vector<Swarm*> SwarmSet::wake_due(TimePoint now) {
   return due;
 }
 
-void SwarmSet::settle(TimePoint now, const std::function<void(const Swarm&)>& ended) {
+void SwarmSet::settle(TimePoint now) {
   order_.clear();
   for (const SwarmId id : woken_)
     order_.emplace_back(swarms_.at(id)->starving_since(now).value_or(TimePoint::max()), id);
   std::ranges::sort(order_);
+  woken_.clear();
   for (const auto& [since, id] : order_) {
     Swarm& swarm = *swarms_.at(id);
     swarm.settle(now);
@@ -46,12 +47,26 @@ void SwarmSet::settle(TimePoint now, const std::function<void(const Swarm&)>& en
     } else {
       waiting_.erase(id);
     }
-    if (!swarm.blob().is_ended()) continue;
-    ended(swarm);
-    if (id_of(swarm.blob().tag()) == id) ids_.erase(swarm.blob().tag());
-    swarms_.erase(id);
+    if (swarm.blob().is_ended()) woken_.insert(id);
   }
-  woken_.clear();
+}
+
+void SwarmSet::destroy_ended(const std::function<void(const Swarm&)>& ended) {
+  const std::size_t before = swarms_.size();
+  for (auto id = woken_.begin(); id != woken_.end();) {
+    const Swarm& swarm = *swarms_.at(*id);
+    if (!swarm.blob().is_ended()) {
+      ++id;
+      continue;
+    }
+    ended(swarm);
+    if (id_of(swarm.blob().tag()) == *id) ids_.erase(swarm.blob().tag());
+    deadlines_.set(*id, std::nullopt);
+    waiting_.erase(*id);
+    swarms_.erase(*id);
+    id = woken_.erase(id);
+  }
+  if (swarms_.size() < before) wake_waiting();
 }
 
 const Swarm* SwarmSet::find(std::optional<SwarmId> id) const {

@@ -27,9 +27,12 @@ class SwarmSet {
   [[nodiscard]] std::vector<Swarm*> wake_due(TimePoint now);
   /// Wakes the swarms that wait for something that all share: see Swarm::is_waiting().
   void wake_waiting() { woken_.insert(waiting_.begin(), waiting_.end()); }
-  /// Settles the woken swarms in the order of their ids, but starving ones first. Those that have
-  /// ended are shown to `ended`, and then destroyed.
-  void settle(TimePoint now, const std::function<void(const Swarm&)>& ended);
+  /// Settles the woken swarms in the order of their ids, but starving ones first. Those that end
+  /// stay woken.
+  void settle(TimePoint now);
+  /// Shows each swarm that has ended to `ended`, and destroys it. What it has taken is then free,
+  /// so the waiting swarms are woken.
+  void destroy_ended(const std::function<void(const Swarm&)>& ended);
 
   [[nodiscard]] const Swarm* find(std::optional<SwarmId> id) const;
   [[nodiscard]] std::optional<SwarmId> id_of(const SwarmTag& tag) const;

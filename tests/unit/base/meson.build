@@ -10,6 +10,7 @@ unit_programs += {'base': {'sources': files(
   'prng_test.cpp',
   'rate_limit_test.cpp',
   'read_runs_test.cpp',
+  'tally_test.cpp',
   'timer_table_test.cpp',
   'user_text_test.cpp',
   'crypto/identity_test.cpp',

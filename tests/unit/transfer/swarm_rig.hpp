@@ -62,8 +62,8 @@ struct SwarmRig {
   Download& download_from(std::uint64_t n, std::uint32_t chunk);
   /// Starts a claimed fetch of the chunks [first, end) of extent 0.
   FetchId fetch(std::uint32_t first, std::uint32_t end);
-  [[nodiscard]] std::uint32_t used_slots(std::uint64_t n) {
-    return context.sessions.find(SessionId{n})->asked_blocks;
+  [[nodiscard]] std::uint64_t used_slots(std::uint64_t n) {
+    return context.sessions.find(SessionId{n})->asked_blocks.count();
   }
 
   void clear_outputs();

@@ -25,12 +25,12 @@ TEST_SUITE("transfer/origin_ledger") {
 }
 
 TEST_SUITE("transfer/swarm_routes") {
-  TEST_CASE("removing one swarm's fetches leaves another's") {
+  TEST_CASE("removing one swarm's fetch leaves another's") {
     SwarmRig rig;
     SwarmRoutes& routes = rig.context.routes;
     const FetchId first = routes.add_fetch(SwarmId{1});
     const FetchId second = routes.add_fetch(SwarmId{2});
-    routes.remove_fetches_of(SwarmId{1});
+    routes.remove_fetch(first);
     CHECK(routes.swarm_of(first) == nullptr);
     CHECK(*routes.swarm_of(second) == SwarmId{2});
   }

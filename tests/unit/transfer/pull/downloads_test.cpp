@@ -19,7 +19,8 @@ TimePoint at(int seconds) { return TimePoint{} + std::chrono::seconds(seconds); 
 
 TEST_SUITE("transfer/downloads") {
   TEST_CASE("blocks are asked once, in order, and the last one that comes completes the chunk") {
-    Downloads downloads;
+    Tally memory;
+    Downloads downloads(memory);
     downloads.start(ann, {}, seven, 2 * block + 5, at(0), at(1));
     CHECK(downloads.next_request(ann)->offset == 0);
     CHECK(downloads.next_request(ann)->offset == block);
@@ -36,7 +37,8 @@ TEST_SUITE("transfer/downloads") {
   }
 
   TEST_CASE("blocks nobody asked for and blocks of another shape are unwanted") {
-    Downloads downloads;
+    Tally memory;
+    Downloads downloads(memory);
     downloads.start(ann, {}, seven, 2 * block, at(0), at(1));
     CHECK(downloads.block(ann, seven, 0, block) == Downloads::Block::unwanted);
     (void)downloads.next_request(ann);
@@ -49,23 +51,28 @@ TEST_SUITE("transfer/downloads") {
   }
 
   TEST_CASE("a late download frees its chunk and still takes what comes") {
-    Downloads downloads;
+    Tally memory;
+    Downloads downloads(memory);
     downloads.start(ann, {}, seven, 2 * block, at(0), at(1));
     (void)downloads.next_request(ann);
     (void)downloads.next_request(ann);
+    Tally slots;
+    downloads.find(ann, seven)->slots = slots.take(2);
     CHECK(downloads.block(ann, seven, 0, block) == Downloads::Block::stored);
     CHECK(downloads.overdue(at(0)).empty());
     REQUIRE(downloads.overdue(at(1)).size() == 1);
-    CHECK(downloads.make_late(ann, seven) == 1);
+    CHECK(slots.count() == 1);
+    downloads.make_late(ann, seven);
+    CHECK(slots.count() == 0);
     CHECK(downloads.live_sources_of(seven) == 0);
     downloads.start(bob, {}, seven, 2 * block, at(1), at(2));
     CHECK(downloads.sources_of(seven).size() == 2);
-    CHECK(downloads.bytes() == 4 * block);
+    CHECK(memory.count() == 4 * block);
     CHECK(downloads.block(ann, seven, block, block) == Downloads::Block::complete);
-    CHECK(downloads.erase(ann, seven) == 0);
-    CHECK(downloads.erase(bob, seven) == 0);
+    downloads.remove(ann, seven);
+    downloads.remove(bob, seven);
     CHECK(downloads.empty());
-    CHECK(downloads.bytes() == 0);
+    CHECK(memory.count() == 0);
     downloads.check_invariants();
   }
 }

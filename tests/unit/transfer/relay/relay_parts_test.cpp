@@ -37,7 +37,7 @@ TEST_SUITE("transfer/relay_table") {
   TEST_CASE("relayed chunks leave some of the node's buffers to pulls") {
     SwarmRig rig;
     RelayTable& relays = rig.state.relays;
-    rig.context.buffered_bytes = 160 * limits::MiB - SwarmRig::chunk_bytes;
+    const auto others = rig.context.buffered_bytes.take(160 * limits::MiB - SwarmRig::chunk_bytes);
     CHECK(relays.begin_arriving(rig.now, ChunkIndex{5}));
     CHECK(!relays.begin_arriving(rig.now, ChunkIndex{6}));
   }

@@ -153,7 +153,7 @@ TEST_SUITE("transfer/blob_lifecycle") {
     CHECK(rig.sent<StateMessage>(2).size() == 1);
   }
 
-  TEST_CASE("a failure closes once, frees the buffers and keeps the file for a resume") {
+  TEST_CASE("a failure closes once") {
     SwarmRig rig;
     BlobLifecycle& lifecycle = rig.control.lifecycle;
     rig.add_peer(2, {4});
@@ -161,10 +161,37 @@ TEST_SUITE("transfer/blob_lifecycle") {
     lifecycle.fail(rig.now, SwarmError::unreachable);
     lifecycle.fail(rig.now, SwarmError::not_found);
     CHECK(rig.emitted<SwarmFailed>().size() == 1);
-    CHECK(!rig.emitted<CloseBlob>().at(0).discard);
     CHECK(rig.sent<CloseMessage>(2).size() == 1);
-    CHECK(rig.context.buffered_bytes == 0);
-    CHECK(rig.context.routes.claimants().empty());
+  }
+
+  TEST_CASE("the parts of a swarm return what they took, and its file is kept for a resume") {
+    SwarmRig rig;
+    const SwarmPeer& peer = rig.add_seeder(2);
+    {
+      ExchangeContext& context = rig.context;
+      StateLayer state(context, SwarmId{2}, {rig.key.digest, "https://other:443"}, rig.now);
+      ProofLayer proof(context, state);
+      RelayLayer relay(context, state, proof);
+      OriginLayer origin(context, state, relay);
+      PullLayer pull(context, state, proof, relay);
+      ControlLayer control(context, state, proof, relay, origin, pull);
+      control.lifecycle.hint_size(rig.now, 32 * limits::MiB);
+      state.blob.file_answered(true);
+      REQUIRE(pull.blocks.request(rig.now, peer, ChunkIndex{4}, 0));
+      state.held.want(rig.now, {.demand = 1});
+      origin.requests.permits().resize(rig.now, 2);
+      origin.requests.start(rig.now, FetchKind::claimed, ExtentIndex{0}, {8, 12});
+      REQUIRE(rig.used_slots(2) > 0);
+      rig.clear_outputs();
+    }
+    CHECK(rig.used_slots(2) == 0);
+    CHECK(rig.context.buffered_bytes.count() == 0);
+    CHECK(rig.claims.want_count() == 0);
+    CHECK(rig.claims.permit_count() == 0);
+    CHECK(rig.context.origins.place_count() == 0);
+    CHECK(rig.context.routes.size() == 1);  // the rig's own swarm
+    CHECK(rig.emitted<CancelFetch>().size() == 1);
+    CHECK(!std::get<CloseBlob>(rig.context.out.queued().back()).discard);
   }
 }
 
@@ -184,7 +211,7 @@ TEST_SUITE("transfer/chunk_intake") {
     CHECK(rig.emitted<ChunkReady>().at(0).source == ChunkSource::peer);
     CHECK(rig.sent<HaveMessage>(2).size() == 1);
     CHECK(rig.sent<CancelMessage>(3).size() == 1);
-    CHECK(rig.context.buffered_bytes == 0);
+    CHECK(rig.context.buffered_bytes.count() == 0);
   }
 
   TEST_CASE("a verdict for a chunk that was not submitted changes nothing") {
@@ -249,15 +276,13 @@ TEST_SUITE("transfer/swarm_messages") {
 }
 
 TEST_SUITE("transfer/output_queue") {
-  TEST_CASE("request slots are taken one by one and never fall below zero") {
+  TEST_CASE("a request takes a slot of its session for as long as it is kept") {
     SwarmRig rig;
-    OutputQueue& out = rig.context.out;
     rig.add_wanter(2);
-    for (int i = 0; i < 3; ++i)
-      out.send_request(rig.now, SessionId{2}, {rig.tag, ChunkIndex{0}, 0, 1, false});
-    out.free_request_slots(SessionId{2}, 1);
-    CHECK(rig.used_slots(2) == 2);
-    out.free_request_slots(SessionId{2}, 5);
+    const RequestMessage request{rig.tag, ChunkIndex{0}, 0, 1, false};
+    Tally::Share slot = rig.context.out.send_request(rig.now, SessionId{2}, request);
+    CHECK(rig.used_slots(2) == 1);
+    slot = {};
     CHECK(rig.used_slots(2) == 0);
   }
 
