@@ -39,6 +39,9 @@ class Holds {
     return is_held(digest) || pinned_.contains(digest);
   }
 
+  /// The blobs that have a Hold::writer.
+  [[nodiscard]] std::size_t written_count() const { return written_.size(); }
+
   /// A former replica, which is kept only for reads under way.
   [[nodiscard]] bool is_obsolete(const Digest& digest) const { return obsolete_.contains(digest); }
   /// Does nothing to a replica.

@@ -1,9 +1,13 @@
-# What operators do with a node. The simulator runs the rotation of keys too.
+# What operators do with a node. The simulator runs the rotation of keys and the jobs too.
 control_core_lib = static_library('waggle_control_core',
   'admin/key_rotation.cpp',
+  'engine/file_window.cpp',
+  'engine/job_core.cpp',
+  'engine/job_progress.cpp',
+  'engine/job_table.cpp',
   override_options: control_options, implicit_include_directories: false,
   dependencies: [node_core_dep])
-control_core_dep = declare_dependency(link_with: control_core_lib, dependencies: [node_core_dep])
+control_core_dep = declare_dependency(link_with: control_core_lib, dependencies: [node_core_dep, ops_core_dep])
 
 control_sources = files(
   'admin/admin_server_driver.cpp',
@@ -28,13 +32,9 @@ control_sources = files(
   'doctor/upstream_probes_driver.cpp',
   'engine/directory_target_driver.cpp',
   'engine/fetch_job_driver.cpp',
-  'engine/file_window.cpp',
   'engine/job_blobs_driver.cpp',
-  'engine/job_core.cpp',
   'engine/job_driver.cpp',
-  'engine/job_progress.cpp',
   'engine/job_source_driver.cpp',
-  'engine/job_table.cpp',
   'engine/pins_driver.cpp',
   'engine/snapshot_builder_driver.cpp',
   'engine/user_rules.cpp',

@@ -225,6 +225,13 @@ std::string ContentPath::place_of(const Digest& digest) const { return content_-
 
 void ContentPath::refuse_new_downloads() { content_->set_draining(); }
 
+Holdings ContentPath::holdings() const {
+  Holdings holdings{{"readers", open_readers()}};
+  holdings.merge(fetches_->holdings());
+  holdings.merge(payload_->holdings());
+  return holdings;
+}
+
 std::size_t ContentPath::open_readers() const {
   return content_->open_readers() + shared_->open_readers();
 }

@@ -117,6 +117,8 @@ class ContentPath {
   void refuse_new_downloads();
   /// The number of clients that are receiving a blob.
   [[nodiscard]] std::size_t open_readers() const;
+  /// Those of the drivers; see also Distributor::holdings().
+  [[nodiscard]] Holdings holdings() const;
   /// Stops the mirror, giving responses under way `grace` to finish, then cancels all fetches.
   boost::asio::awaitable<void> stop(Duration grace);
   /// The last step of a shutdown. Gives a disk that hangs only a short time.

@@ -218,6 +218,8 @@ struct Metrics::Impl {
   Histogram& lookup_hits = lookups.Add({{"result", "hit"}}, lookup_buckets);
   Histogram& lookup_misses = lookups.Add({{"result", "miss"}}, lookup_buckets);
   Gauge& swarms = gauges("swarms", "Blobs that this node is downloading or uploading").Add({});
+  Family<Gauge>& held =
+      gauges("resources_held", "What downloads, readers and jobs have taken, by resource");
   Family<Counter>& claims =
       counters("claims_total", "Claims to fetch a range of a blob from upstream, by outcome");
   Family<Counter>& hedges =
@@ -308,6 +310,8 @@ void Metrics::set_levels(const CoreLevels& levels) {
   follow(m.gossip_dropped.Add({{"reason", "unknown_type"}}), levels.dropped_unknown_type);
   follow(m.gossip_dropped.Add({{"reason", "other"}}), levels.dropped_other);
   m.swarms.Set(static_cast<double>(levels.swarms));
+  for (const auto& [resource, count] : levels.holdings)
+    m.held.Add({{"resource", std::string(resource)}}).Set(static_cast<double>(count));
   follow(m.upload, levels.upload_bytes);
   follow(m.cross_zone, levels.cross_zone_bytes);
   follow(m.relayed, levels.relayed_bytes);

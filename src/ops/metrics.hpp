@@ -2,6 +2,7 @@
 // peer or a repository. Reference: docs/reference/metrics.md.
 #pragma once
 
+#include "base/holdings.hpp"
 #include "base/latency_histogram.hpp"
 #include "base/time.hpp"
 #include "content/blob_store.hpp"
@@ -29,6 +30,7 @@ struct CoreLevels {
                 dropped_malformed = 0, dropped_over_rate = 0, dropped_unknown_type = 0,
                 dropped_other = 0;
   std::size_t swarms = 0;
+  Holdings holdings{};
   std::uint64_t relayed_bytes = 0, relay_repairs = 0, relay_failures = 0;
   std::uint64_t upload_bytes = 0, claims_granted = 0, claims_waited = 0, claims_takeover = 0,
                 claims_bypass = 0;

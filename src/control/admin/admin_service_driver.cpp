@@ -228,6 +228,8 @@ boost::asio::awaitable<void> AdminService::refresh_objects(boost::asio::any_io_e
 
 std::string AdminService::metrics() {
   ops::CoreLevels levels = core_levels(core_.now(), core_.distributor());
+  levels.holdings = core_.distributor().holdings();
+  levels.holdings.merge(content_.holdings());
   const objects::TableStatus table = content_.objects().table().status();
   levels.objects_synced = table.is_synced;
   levels.objects_lost = table.lost;

@@ -35,7 +35,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     return true;
   }
 
-  std::uint64_t give_way() override { return core_.give_way(deps_.core.now()); }
+  std::uint64_t give_way() override { return core_.give_way(); }
 
   void blob_changed(const Digest& digest) override {
     core_.blob_changed(digest);
@@ -103,7 +103,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     if (core_.window() != nullptr) spawn_own(follow_positions());
     const auto is_idle = [this] { return core_.is_idle(); };
     co_await attempts_.until(is_idle);
-    core_.end_round(deps_.core.now());
+    core_.end_round();
     pump();
     if (opens_target) outcome = co_await request_.target->close(!core_.has_failed());
     co_return outcome ? outcome : blobs_.stopped();

@@ -3,7 +3,6 @@
 #include "control/engine/job_core.hpp"
 
 #include "base/assert.hpp"
-#include "node/core/inventory.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -30,35 +29,31 @@ std::size_t JobCore::add(std::uint64_t size, const std::optional<Digest>& blob) 
 }
 
 void JobCore::hold(const Digest& blob) {
-  if (keeps_blobs_ && !progress_->has_ended() &&
-      held_.emplace(blob, inventory_.size_here(blob).has_value()).second)
-    inventory_.hold(blob, cache::Hold::writer);
+  if (keeps_blobs_ && !progress_->has_ended() && !held_.contains(blob))
+    held_[blob] = {inventory_.keep(blob), inventory_.size_here(blob).has_value()};
 }
 
 void JobCore::hold_for(std::size_t file, const Digest& blob) {
   if (keeps_blobs_) return hold(blob);
   // The first segments of a file that exceeds the cache must give way to its later ones.
   if (progress_->has_ended() || !open_.contains(file) || sizes_[file] > room_bytes_) return;
-  passing_.emplace(file, blob);
-  inventory_.hold(blob, cache::Hold::writer);
+  passing_.emplace(file, inventory_.keep(blob));
 }
 
-std::uint64_t JobCore::give_way(TimePoint now) {
+std::uint64_t JobCore::give_way() {
   room_bytes_ = 0;
   std::uint64_t bytes = 0;
   std::size_t first = 0;
   for (const auto& [file, state] : open_) {
-    release_files(now, std::exchange(first, file + 1), file);
+    release_files(std::exchange(first, file + 1), file);
     if (passing_.contains(file)) bytes += inventory_.space_of(sizes_[file]);
   }
-  release_files(now, first, SIZE_MAX);
+  release_files(first, SIZE_MAX);
   return bytes;
 }
 
-void JobCore::release_files(TimePoint now, std::size_t first, std::size_t end) {
-  for (auto entry = passing_.lower_bound(first); entry != passing_.end() && entry->first < end;
-       entry = passing_.erase(entry))
-    inventory_.release_hold(now, entry->second, cache::Hold::writer);
+void JobCore::release_files(std::size_t first, std::size_t end) {
+  passing_.erase(passing_.lower_bound(first), passing_.lower_bound(end));
 }
 
 std::uint64_t JobCore::missing_bytes(const Need& need) const {
@@ -101,7 +96,7 @@ std::optional<std::size_t> JobCore::poll_file(TimePoint now) {
   if (next_file_ == sizes_.size() || open_.size() >= files_at_once_) return std::nullopt;
   if (window_) {
     const bool is_open = window_->open(now, sizes_[next_file_]);
-    release_files(now, 0, window_->released_count());
+    release_files(0, window_->released_count());
     if (!is_open) return std::nullopt;
   }
   open_[next_file_] = {};
@@ -153,14 +148,14 @@ void JobCore::end_attempt(TimePoint now, std::size_t file, const JobOutcome& out
   }
   open_.erase(file);
   if (window_) return window_->close(file);
-  release_files(now, file, file + 1);
+  release_files(file, file + 1);
 }
 
 void JobCore::blob_changed(const Digest& blob) {
   const auto held = held_.find(blob);
   if (held == held_.end()) return;
   const bool is_here = inventory_.size_here(blob).has_value();
-  if (std::exchange(held->second, is_here) && !is_here) lost_.insert(blob);
+  if (std::exchange(held->second.is_here, is_here) && !is_here) lost_.insert(blob);
   if (is_here) lost_.erase(blob);
 }
 
@@ -169,9 +164,9 @@ bool JobCore::is_idle() const {
                       : open_.empty() && (files_at_once_ == 0 || next_file_ == sizes_.size());
 }
 
-void JobCore::end_round(TimePoint now) {
+void JobCore::end_round() {
   WAGGLE_ASSERT(is_idle());
-  release_files(now, 0, SIZE_MAX);
+  passing_.clear();
   if (window_) window_->end();
   sizes_.clear();
   named_.clear();
@@ -202,12 +197,12 @@ bool JobCore::stop(TimePoint now, const std::string& problem) {
 void JobCore::end(TimePoint now) {
   if (progress_->has_ended()) return;
   WAGGLE_ASSERT(has_failed() || is_idle());
-  release_files(now, 0, SIZE_MAX);
-  for (const auto& [blob, was_seen] : std::exchange(held_, {})) {
-    // A job that finds its blobs cached does not read them, and yet has used them.
+  passing_.clear();
+  // A job that finds its blobs cached does not read them, and yet has used them.
+  for (const auto& [blob, held] : held_) {
     if (!has_failed()) inventory_.touch(now, blob);
-    inventory_.release_hold(now, blob, cache::Hold::writer);
   }
+  held_.clear();
   progress_->end(now + clock_offset_);
 }
 

@@ -6,14 +6,13 @@
 #include "control/engine/file_window.hpp"
 #include "control/engine/job_table.hpp"
 #include "control/engine/trouble.hpp"
+#include "node/core/inventory.hpp"
 
 #include <map>
 #include <set>
 #include <vector>
 
 namespace waggle::node {
-
-class Inventory;
 
 /// A job fetches in rounds: one for each name, and all once more after damage. A round is add() for
 /// each file, admit(), start(), and attempts until is_idle(). Holds last through all rounds. After
@@ -48,7 +47,7 @@ class JobCore {
   /// Ends the round's holds on blobs that only pass through the cache, because another job needs
   /// their room.
   /// @return the room of the files that are being read, which are held until they end
-  std::uint64_t give_way(TimePoint now);
+  std::uint64_t give_way();
   /// The room that the round has yet to take in the cache.
   [[nodiscard]] std::uint64_t missing_bytes(const Need& need) const;
   /// Evicts nothing. After `wait`, ask again once JobTable::may_retry() is true.
@@ -67,7 +66,7 @@ class JobCore {
   /// See Inventory::on_blob_changed().
   void blob_changed(const Digest& blob);
   /// @pre is_idle()
-  void end_round(TimePoint now);
+  void end_round();
 
   /// No file begins afterwards. The first problem is kept.
   void fail(const std::string& problem) { progress_->fail({}, problem); }
@@ -95,6 +94,10 @@ class JobCore {
   [[nodiscard]] JobProgress& progress() const { return *progress_; }
 
  private:
+  struct HeldBlob {
+    Inventory::Hold hold;
+    bool is_here = false;
+  };
   struct OpenFile {
     std::uint64_t counted_bytes = 0;
     int failure_count = 0;
@@ -104,7 +107,7 @@ class JobCore {
   /// nullopt: the file has failed for good.
   [[nodiscard]] static std::optional<Duration> delay_after(OpenFile& file, const Trouble& trouble);
   /// Ends the holds of hold_for() for the files in [first, end).
-  void release_files(TimePoint now, std::size_t first, std::size_t end);
+  void release_files(std::size_t first, std::size_t end);
 
   Inventory& inventory_;
   JobTable& table_;
@@ -112,9 +115,9 @@ class JobCore {
   std::shared_ptr<JobProgress> progress_;
   bool keeps_blobs_;
   Duration clock_offset_;
-  std::map<Digest, bool> held_;  ///< with whether it was seen in the cache
+  std::map<Digest, HeldBlob> held_;
   std::set<Digest> lost_;
-  std::multimap<std::size_t, Digest> passing_;
+  std::multimap<std::size_t, Inventory::Hold> passing_;  ///< by file
   bool is_second_run_ = false;
   bool is_finishing_ = false;
   bool is_unwanted_ = false;

@@ -83,7 +83,7 @@ Activity::Environment ActivityDriver::environment() {
   return {[this] { return core_.now(); }, activity_unix_seconds, log_event,
           [this](const ops::Event& event) {
             count_event(metrics_, event);
-            if (streams_ > 0) news_.cancel();
+            if (streams_.count() > 0) news_.cancel();
           }};
 }
 
@@ -159,7 +159,7 @@ asio::awaitable<void> ActivityDriver::serve_events(mirror::HttpExchange* exchang
   } else if (is_stopped_) {
     refusal.body =
         ops::error_body("DRAINING", "this node is shutting down", "ask again after its restart");
-  } else if (streams_ >= streams_max) {
+  } else if (streams_.count() >= streams_max) {
     refusal.body = ops::error_body(
         "TOO_MANY_STREAMS", std::to_string(streams_max) + " event streams are open, the limit",
         "close one, or poll /api/v1/recent");
@@ -171,11 +171,10 @@ asio::awaitable<void> ActivityDriver::serve_events(mirror::HttpExchange* exchang
                   {"X-Waggle-Source", "local"}};
   exchange->begin(std::move(head));
   if (exchange->request().is_head()) co_return;
-  ++streams_;
+  const Tally::Share stream = streams_.take(1);
   exchange->on_client_gone([this] { news_.cancel(); });
   co_await stream_events(exchange, request, *after);
   exchange->on_client_gone(nullptr);
-  --streams_;
 }
 
 asio::awaitable<void> ActivityDriver::stream_events(mirror::HttpExchange* exchange,

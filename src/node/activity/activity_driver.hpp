@@ -1,6 +1,7 @@
 // Connects the activity record to the clocks, the log, the metrics and the core.
 #pragma once
 
+#include "base/tally.hpp"
 #include "node/activity/activity.hpp"
 #include "node/activity/member_watch.hpp"
 #include "node/activity/traffic_history.hpp"
@@ -65,7 +66,7 @@ class ActivityDriver {
   TrafficHistory history_;
   MemberWatch members_;
   std::uint64_t ticks_ = 0;
-  std::size_t streams_ = 0;
+  Tally streams_;
   bool is_stopped_ = false;
   /// Logged problems on their way to this thread. Handlers that outlive the object see it expire.
   std::shared_ptr<std::atomic<std::size_t>> queued_problems_ =

@@ -34,14 +34,11 @@ class CacheWriters::Writer final : public content::BlobWriter {
  public:
   Writer(CacheWriters& owner, Observer observer, cache::Hold hold,
          cache::CopyKind kind = cache::CopyKind::ordinary)
-      : owner_(owner), hold_(hold), kind_(kind) {
+      : owner_(owner), hold_kind_(hold), kind_(kind) {
     file_->observer = std::move(observer);
   }
   ~Writer() override {
     *alive_ = false;
-    owner_.open_segment_bytes_ -= segment_bytes_;
-    owner_.core_.inventory().remove_uncommitted(uncommitted_bytes_);
-    if (is_held_) owner_.core_.inventory().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
     if (!has_begun_) return;
     post_task(owner_.payload_.workers(), [file = std::move(file_)] {});
@@ -55,17 +52,15 @@ class CacheWriters::Writer final : public content::BlobWriter {
   }
 
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
-    uncommitted_bytes_ += block->size();
-    owner_.core_.inventory().add_uncommitted(block->size());
-    if (kind_ != cache::CopyKind::ordinary) {
-      segment_bytes_ += block->size();
-      owner_.open_segment_bytes_ += block->size();
-    }
+    uncommitted_.add(owner_.core_.inventory().add_uncommitted(block->size()));
+    if (kind_ != cache::CopyKind::ordinary)
+      segment_bytes_.add(owner_.open_segment_bytes_.take(block->size()));
     CoreLoop& core = owner_.core_;
     const std::uint64_t evictions = core.inventory().eviction_count();
     const bool has_room =
-        can_fit_ && core.inventory().make_room_to_write(
-                        core.now(), 0, kind_, owner_.open_segment_bytes_ - segment_bytes_);
+        can_fit_ &&
+        core.inventory().make_room_to_write(
+            core.now(), 0, kind_, owner_.open_segment_bytes_.count() - segment_bytes_.count());
     core.pump();
     auto finish = owner_.payload_.write_waits().guard<bool>(
         [this, alive = alive_, done = std::move(done)](bool is_written) {
@@ -105,13 +100,12 @@ class CacheWriters::Writer final : public content::BlobWriter {
   [[nodiscard]] content::Piece written() const override { return written_; }
 
   void async_commit(content::Callback<content::Piece> done) override {
-    owner_.core_.inventory().hold(written_.digest, hold_);
+    hold_ = owner_.core_.inventory().keep(written_.digest, hold_kind_);
     owner_.core_.inventory().expect_kind(written_.digest, kind_);
-    is_held_ = true;
     auto finish = owner_.payload_.write_waits().guard<bool>(
         [this, alive = alive_, piece = written_, done = std::move(done)](bool is_stored) {
           if (!*alive) return;
-          owner_.core_.inventory().remove_uncommitted(std::exchange(uncommitted_bytes_, 0));
+          uncommitted_ = {};
           if (!is_stored && piece.size > 0) return done(mirror::MirrorError::not_stored);
           done(piece);
         },
@@ -213,15 +207,14 @@ class CacheWriters::Writer final : public content::BlobWriter {
   };
 
   CacheWriters& owner_;
-  cache::Hold hold_;
+  cache::Hold hold_kind_;
   cache::CopyKind kind_;
   std::shared_ptr<OpenFile> file_ = std::make_shared<OpenFile>();
   content::Piece written_{sha256_of({}), 0};
   std::vector<Midstate> hints_;
   int descriptor_ = -1;
-  std::uint64_t uncommitted_bytes_ = 0;
-  std::uint64_t segment_bytes_ = 0;
-  bool is_held_ = false;
+  Tally::Share uncommitted_, segment_bytes_;
+  Inventory::Hold hold_;
   bool has_begun_ = false;
   bool can_fit_ = true;  ///< if not, it fails before it evicts anything
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
@@ -241,17 +234,16 @@ void CacheWriters::store_copy(const Digest& digest, std::shared_ptr<const Bytes>
   Inventory& inventory = core_.inventory();
   const bool has_room =
       inventory.make_room_to_write(core_.now(), piece.size, cache::CopyKind::ordinary,
-                                   open_segment_bytes_) ||
+                                   open_segment_bytes_.count()) ||
       inventory.may_overdraw(digest);
   core_.pump();
   if (!has_room || !inventory.disk().is_writable()) return post_task(executor_, std::move(done));
-  inventory.add_uncommitted(piece.size);
-  inventory.hold(digest, cache::Hold::writer);
+  const auto taken = std::make_shared<std::pair<Tally::Share, Inventory::Hold>>(
+      inventory.add_uncommitted(piece.size), inventory.keep(digest));
   inventory.expect_kind(digest, cache::CopyKind::ordinary);
   auto finish = payload_.write_waits().guard<bool>(
-      [this, piece, done = std::move(done)](bool /*is_stored*/) {
-        core_.inventory().remove_uncommitted(piece.size);
-        core_.inventory().release_hold(core_.now(), piece.digest, cache::Hold::writer);
+      [taken, done = std::move(done)](bool /*is_stored*/) {
+        *taken = {};  // now, because a worker that hangs keeps this callback
         done();
       },
       false);

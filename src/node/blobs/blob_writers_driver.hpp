@@ -1,6 +1,7 @@
 // The node's BlobWriters: temporary files in the cache that become blobs.
 #pragma once
 
+#include "base/tally.hpp"
 #include "cache/catalog.hpp"
 #include "content/blob_writer.hpp"
 
@@ -53,7 +54,7 @@ class CacheWriters final : public content::BlobWriters {
   PayloadDriver& payload_;
   cache::StoreDriver& store_;
   DatasetWriters datasets_{*this};
-  std::uint64_t open_segment_bytes_ = 0;  ///< of the writers that are not ordinary, also committed
+  Tally open_segment_bytes_;  ///< of the writers that are not ordinary, also committed
 };
 
 }  // namespace waggle::node

@@ -69,6 +69,7 @@ struct FetchDriver::Fetch {
   /// The runs at the workers, each with its report once it is stored. Reports go out in order,
   /// because the exchange would take a gap for a skipped chunk and request that again.
   std::map<ChunkIndex, std::function<void()>> in_store;
+  ChunkBudget::Use memory;
   std::uint64_t awaited_bytes = 0;  ///< of the chunk for which it waits in FetchDriver::waiting_
   BlobLayout layout;
   std::uint64_t at = 0;           ///< next byte of the blob
@@ -536,7 +537,7 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
   do {
     if (awaits_hash(*fetch)) co_await wait_for_hash(fetch);
     std::uint64_t size = run_bytes(*fetch);
-    if (!budget_.try_begin(size)) {
+    if (!budget_.try_begin(fetch->memory, size)) {
       size = fetch->layout.chunk_size(fetch->layout.chunk_at(fetch->at));
       if (!co_await reserve(fetch, size)) break;
     }
@@ -547,7 +548,7 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
       for (std::uint64_t at = run.delivered; at < size; at += fetch->layout.chunk_bytes())
         payload_.take_back_buffer(fetch->command.swarm, fetch->layout.chunk_at(run.offset + at),
                                   run.buffer);
-      budget_.abandoned(size - run.delivered);
+      fetch->memory.filling = {};
       admit_waiting();
       co_return *end;
     }
@@ -597,7 +598,7 @@ std::uint64_t FetchDriver::run_bytes(const Fetch& fetch) const {
 
 asio::awaitable<bool> FetchDriver::reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes) {
   // Those that wait do not fit, so no fetch overtakes one with a chunk of the same size.
-  if (budget_.try_begin(bytes)) co_return true;
+  if (budget_.try_begin(fetch->memory, bytes)) co_return true;
   fetch->awaited_bytes = bytes;
   waiting_.push_back(fetch);
   const auto is_admitted = [&fetch] { return fetch->awaited_bytes == 0; };
@@ -608,7 +609,8 @@ asio::awaitable<bool> FetchDriver::reserve(std::shared_ptr<Fetch> fetch, std::ui
 
 void FetchDriver::admit_waiting() {
   for (const auto& fetch : waiting_) {
-    if (fetch->awaited_bytes == 0 || !budget_.try_begin(fetch->awaited_bytes)) continue;
+    if (fetch->awaited_bytes == 0 || !budget_.try_begin(fetch->memory, fetch->awaited_bytes))
+      continue;
     fetch->awaited_bytes = 0;
     fetch->wake.cancel();
   }
@@ -722,7 +724,7 @@ void FetchDriver::deliver_chunks(const std::shared_ptr<Fetch>& fetch, Run& run) 
                      {},
                      {}};
   fetch->in_store.try_emplace(first);
-  budget_.filled(end - begin);
+  budget_.filled(fetch->memory, end - begin);
   input_([&](TimePoint, transfer::Exchange& exchange) {
     fetched.before = exchange.state_before(swarm, first);
     fetched.signer = exchange.crec_signer(swarm);
@@ -757,7 +759,7 @@ void FetchDriver::report_chunks(Fetch& fetch, ChunkIndex first,
                                     was_missing && exchange.has_chunk(swarm, chunk));
     });
     payload_.take_back_buffer(fetch.command.swarm, chunk, buffer);  // relays now read the store
-    budget_.stored(fetch.layout.chunk_size(chunk));
+    fetch.memory.storing.give_back(fetch.layout.chunk_size(chunk));
   }
   admit_waiting();
   if (fetch.in_store.empty() || fetch.store_failed) fetch.wake.cancel();

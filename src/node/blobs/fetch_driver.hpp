@@ -75,6 +75,9 @@ class FetchDriver {
   bool add_target(SwarmId swarm, FetchTarget target);
   [[nodiscard]] FetchFailure failure(SwarmId swarm) const;
   [[nodiscard]] bool is_at_download_limit() const;
+  [[nodiscard]] Holdings holdings() const {
+    return {{"fetches", fetches_.size()}, {"fetch_buffer_bytes", budget_.total_bytes()}};
+  }
   [[nodiscard]] content::OriginControl& segments() { return segments_; }
   void start(const transfer::StartFetch& command);
   void cancel(const transfer::CancelFetch& command);

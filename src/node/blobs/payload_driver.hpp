@@ -132,6 +132,9 @@ class PayloadDriver {
   [[nodiscard]] transfer::PayloadSource block_source(const transfer::SendBlock& command);
   /// The file behind a swarm; nullptr until create_blob answered, and after close_blob.
   [[nodiscard]] cache::PartialHandle partial(SwarmId swarm) const;
+  [[nodiscard]] Holdings holdings() const {
+    return {{"open_files", open_.size()}, {"payload_buffers", buffers_.size() + lent_.size()}};
+  }
   /// Fills `buffer` from a partial or complete blob on a worker. `buffer` must live until `done`.
   void read(cache::PartialHandle partial, std::uint64_t offset, MutableByteView buffer,
             std::function<void(Result<void>)> done);

@@ -7,11 +7,9 @@ namespace waggle::node {
 
 ProvisionalSwarm::~ProvisionalSwarm() {
   leave_swarm();
-  Inventory& inventory = deps_.distributor.inventory();
-  inventory.expect_kind(blob_.digest, cache::CopyKind::ordinary);
-  deps_.swarm.input([&](TimePoint now, transfer::Exchange&) {
-    if (digest_) inventory.release_hold(now, *digest_, cache::Hold::writer);
-  });
+  deps_.distributor.inventory().expect_kind(blob_.digest, cache::CopyKind::ordinary);
+  // As an input, which wakes the jobs that wait for room.
+  deps_.swarm.input([this](TimePoint, transfer::Exchange&) { hold_ = {}; });
 }
 
 // A swarm that has nothing closes with its last reader, so the next reader may get another.
@@ -60,7 +58,7 @@ void ProvisionalSwarm::named(const Digest& digest) {
   const SwarmProgress* progress = deps_.swarm.swarms.find(swarm_);
   is_fetched_here_ = progress == nullptr || !progress->is_all_from_peers();
   deps_.gate.delivered(digest, blob_.origin->supply());
-  deps_.distributor.inventory().hold(digest, cache::Hold::writer);
+  hold_ = deps_.distributor.inventory().keep(digest);
   deps_.distributor.inventory().expect_kind(digest, kind());
 }
 

@@ -55,6 +55,7 @@ class ProvisionalSwarm final : public content::ProvisionalBlob {
   std::string origin_;
   bool is_fetched_here_ = false;
   std::optional<Digest> digest_;
+  Inventory::Hold hold_;
 };
 
 }  // namespace waggle::node

@@ -533,6 +533,12 @@ std::uint64_t Distributor::zone(const NodeId& node) const {
   return member == nullptr ? 0 : std::hash<std::string>()(member->zone);
 }
 
+Holdings Distributor::holdings() const {
+  Holdings holdings = exchange_.holdings();
+  holdings.merge(inventory_.holdings());
+  return holdings;
+}
+
 void Distributor::check_invariants() const {
   gossip_.check_invariants();
   exchange_.check_invariants();

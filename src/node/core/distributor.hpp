@@ -215,6 +215,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
     return exchange_.stats().cross_zone_bytes + message_cross_zone_bytes_;
   }
   [[nodiscard]] std::size_t session_count() const { return nodes_.size(); }
+  /// Of the exchange and the inventory.
+  [[nodiscard]] Holdings holdings() const;
   void check_invariants() const;
 
  private:
@@ -237,6 +239,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   }
 
   // Inventory::Host
+  [[nodiscard]] TimePoint input_time() const override { return now_; }
   void serve(TimePoint now, const Digest& digest, std::optional<std::uint64_t> size) override;
   void announce(TimePoint now, const Digest& digest, std::optional<std::uint64_t> size) override;
   void execute(RemoveBlob remove) override { commands_.push_back(remove); }

@@ -181,7 +181,31 @@ void Inventory::set_pinned(const Digest& digest, bool pinned) {
   update_flags(digest);
 }
 
+Inventory::Hold& Inventory::Hold::operator=(Hold&& other) noexcept {
+  Hold replaced(std::move(other));
+  std::swap(inventory_, replaced.inventory_);
+  std::swap(digest_, replaced.digest_);
+  std::swap(kind_, replaced.kind_);
+  return *this;
+}
+
+Inventory::Hold::~Hold() {
+  if (const auto alive = inventory_.lock())
+    (*alive)->release_hold((*alive)->host_.input_time(), digest_, kind_);
+}
+
+Inventory::Hold Inventory::keep(const Digest& digest, cache::Hold kind) {
+  holds_.hold(digest, kind);
+  update_flags(digest);
+  Hold hold;
+  hold.inventory_ = alive_;
+  hold.digest_ = digest;
+  hold.kind_ = kind;
+  return hold;
+}
+
 void Inventory::hold(const Digest& digest, cache::Hold kind) {
+  WAGGLE_ASSERT(kind != cache::Hold::writer);
   holds_.hold(digest, kind);
   update_flags(digest);
 }
@@ -246,15 +270,10 @@ bool Inventory::make_room(TimePoint now, std::uint64_t bytes) {
 
 bool Inventory::make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
                                    std::uint64_t other_open_bytes) {
-  const bool has_room = evict_for(uncommitted_bytes_ + bytes, nullptr,
-                                  {kind, now, other_open_bytes}, uncommitted_bytes_);
+  const bool has_room = evict_for(uncommitted_bytes() + bytes, nullptr,
+                                  {kind, now, other_open_bytes}, uncommitted_bytes());
   host_.settle(now);
   return has_room;
-}
-
-void Inventory::remove_uncommitted(std::uint64_t bytes) {
-  WAGGLE_ASSERT(bytes <= uncommitted_bytes_);
-  uncommitted_bytes_ -= bytes;
 }
 
 void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
@@ -280,7 +299,7 @@ void Inventory::disk_measured(std::uint64_t free_bytes) {
   const std::uint64_t unwritten =
       std::min(least, std::exchange(unwritten_bytes_max_, unwritten_bytes_));
   const std::uint64_t space = std::clamp(disk_space_bytes_, least - unwritten,
-                                         least + uncommitted_bytes_ + undeleted_bytes_);
+                                         least + uncommitted_bytes() + undeleted_bytes_);
   undeleted_bytes_ -= std::exchange(deleted_bytes_, 0);
   const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
   // Files that were just evicted may still be on the disk, so a loss must be measured twice.
@@ -294,7 +313,7 @@ void Inventory::disk_deleted(std::uint64_t bytes) {
 }
 
 std::uint64_t Inventory::disk_free_bytes(std::uint64_t written_bytes) const {
-  const std::uint64_t taken = catalog_.disk_bytes() + uncommitted_bytes_ - written_bytes;
+  const std::uint64_t taken = catalog_.disk_bytes() + uncommitted_bytes() - written_bytes;
   return disk_space_bytes_ - std::min(disk_space_bytes_, taken);
 }
 
@@ -382,7 +401,7 @@ std::uint64_t Inventory::disk_room_bytes() const {
 }
 
 std::uint64_t Inventory::spare_bytes() const {
-  const std::uint64_t taken = catalog_.disk_bytes() + catalog_.reserved() + uncommitted_bytes_;
+  const std::uint64_t taken = catalog_.disk_bytes() + catalog_.reserved() + uncommitted_bytes();
   const std::uint64_t free = disk_free_bytes() - std::min(disk_free_bytes(), min_free_bytes_);
   return std::min(free - std::min(free, catalog_.reserved()),
                   catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), taken));
@@ -393,6 +412,14 @@ void Inventory::set_superseded(std::set<Digest> blobs) {
   std::ranges::set_symmetric_difference(superseded_, blobs, std::back_inserter(changed));
   superseded_ = std::move(blobs);
   for (const Digest& digest : changed) update_own_flags(digest);
+}
+
+Holdings Inventory::holdings() const {
+  return {{"partial_files", partials_.size()},
+          {"reserved_bytes", catalog_.reserved()},
+          {"uncommitted_bytes", uncommitted_bytes()},
+          {"writes", being_written_.size()},
+          {"holds", holds_.written_count()}};
 }
 
 void Inventory::update_flags(const Digest& digest) {

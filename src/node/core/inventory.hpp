@@ -3,6 +3,8 @@
 #pragma once
 
 #include "base/crypto/siphash.hpp"
+#include "base/holdings.hpp"
+#include "base/tally.hpp"
 #include "cache/eviction.hpp"
 #include "cache/holds.hpp"
 #include "cache/slice_table.hpp"
@@ -12,6 +14,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <memory>
 #include <unordered_set>
 
 namespace waggle::node {
@@ -57,12 +60,34 @@ class Inventory {
     [[nodiscard]] virtual std::vector<NodeId> holders_of(const Digest& digest) = 0;
     /// Ends each input that may have made the calls above, except for the events of swarms.
     virtual void settle(TimePoint now) = 0;
+    /// The time of the latest input.
+    [[nodiscard]] virtual TimePoint input_time() const = 0;
+  };
+
+  /// Keeps a blob from eviction and `rm` until it is destroyed. It may outlive the inventory.
+  class Hold {
+   public:
+    /// Holds nothing.
+    Hold() = default;
+    Hold(Hold&&) noexcept = default;
+    Hold& operator=(Hold&& other) noexcept;
+    Hold(const Hold&) = delete;
+    Hold& operator=(const Hold&) = delete;
+    ~Hold();
+
+   private:
+    friend class Inventory;
+    std::weak_ptr<Inventory*> inventory_;
+    Digest digest_;
+    cache::Hold kind_ = cache::Hold::writer;
   };
 
   static constexpr std::uint64_t overdraft_bytes_max = 64 * limits::MiB;
 
   /// @param host  must outlive the object
   Inventory(const InventoryConfig& config, const NodeId& self, const IdKey& id_key, Host& host);
+  Inventory(const Inventory&) = delete;
+  Inventory& operator=(const Inventory&) = delete;
 
   /// Names who is told when a blob is stored or gone, or its commit has ended. It is called inside
   /// an input, so it must not make one.
@@ -113,6 +138,9 @@ class Inventory {
   /// Names all blobs that only outdated versions need. They are evicted first.
   void set_superseded(std::set<Digest> blobs);
   [[nodiscard]] const std::set<Digest>& superseded() const { return superseded_; }
+  /// For a job, a writer or a reader. Also applies to a copy that is stored later.
+  [[nodiscard]] Hold keep(const Digest& digest, cache::Hold kind = cache::Hold::writer);
+  /// For the records of replicas and mounts, which outlive the process. @pre kind is not `writer`
   void hold(const Digest& digest, cache::Hold kind);
   /// @param read_bytes  how much readers of a former replica may still have to read
   void release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
@@ -146,9 +174,10 @@ class Inventory {
   [[nodiscard]] bool make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
                                         std::uint64_t other_open_bytes);
   /// Bytes of new blobs that take space on the disk, but are not in the catalog yet.
-  void add_uncommitted(std::uint64_t bytes) { uncommitted_bytes_ += bytes; }
-  void remove_uncommitted(std::uint64_t bytes);
-  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
+  [[nodiscard]] Tally::Share add_uncommitted(std::uint64_t bytes) {
+    return uncommitted_.take(bytes);
+  }
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_.count(); }
   /// While pins and mounts exceed a lowered quota, lets this small blob of a mount exceed it too.
   /// Such blobs take at most overdraft_bytes_max together.
   void allow_overdraft(const Digest& digest, std::uint64_t size);
@@ -230,6 +259,8 @@ class Inventory {
   [[nodiscard]] bool is_piece(const Digest& digest) const {
     return holds_.is_replica(digest) || (is_piece_ && is_piece_(digest));
   }
+  /// What downloads, writers and jobs have taken of the cache.
+  [[nodiscard]] Holdings holdings() const;
   [[nodiscard]] std::uint64_t eviction_count() const { return evictions_; }
 
  private:
@@ -290,7 +321,7 @@ class Inventory {
   std::uint64_t measured_evictions_ = 0;
   std::uint64_t undeleted_bytes_ = 0;  ///< returned, but the next measurement may still see them
   std::uint64_t deleted_bytes_ = 0;    ///< of those, since the last measurement
-  std::uint64_t uncommitted_bytes_ = 0;
+  Tally uncommitted_;
   DiskStatus disk_;
   std::uint64_t evictions_ = 0;
   std::unordered_set<Digest> keepers_;  ///< recent verdicts: every eviction tests the same blobs
@@ -298,6 +329,7 @@ class Inventory {
   std::map<Digest, std::uint64_t> announced_;  ///< with the serial number of the announcement
   std::map<std::uint64_t, Digest> announced_by_age_;
   std::uint64_t next_serial_ = 0;
+  std::shared_ptr<Inventory*> alive_ = std::make_shared<Inventory*>(this);  ///< for each Hold
 };
 
 }  // namespace waggle::node

@@ -39,13 +39,6 @@ content::BlobRef PublicationBlobs::adopt(const content::Piece& blob) {
   return mirror::blob_of_holders(blob.digest, blob.size, owner_);
 }
 
-std::shared_ptr<void> PublicationBlobs::hold_briefly(const Digest& digest) const {
-  job_.deps.core.inventory().hold(digest, cache::Hold::writer);
-  return {&job_.deps.core, [digest](CoreLoop* core) {
-            core->inventory().release_hold(core->now(), digest, cache::Hold::writer);
-          }};
-}
-
 JobStep PublicationBlobs::commit(WholeBlob* blob) {
   const Digest digest = adopt(blob->written()).digest;
   const Inventory& inventory = job_.deps.core.inventory();

@@ -25,8 +25,6 @@ class PublicationBlobs {
   [[nodiscard]] JobStep set_publication(Publication publication);
   /// Holds the blob, and records whose it is. @return how it is read from its holders
   content::BlobRef adopt(const content::Piece& blob);
-  /// Holds a blob for as long as the result lives, whatever the job's options are.
-  [[nodiscard]] std::shared_ptr<void> hold_briefly(const Digest& digest) const;
 
   [[nodiscard]] std::unique_ptr<WholeBlob> create() const {
     return std::make_unique<WholeBlob>(job_.deps);

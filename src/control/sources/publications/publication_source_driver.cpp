@@ -67,13 +67,13 @@ class PublicationSource final : public JobSource {
     const auto has_room = [&] { return was_here || room_.may_begin(blob); };
     co_await job_.blobs.until(has_room);
     const bool rebuilds = !was_here && file->is_first_attempt() && room_.may_use_base(blob);
-    room_.begin(blob, rebuilds);
+    BaseRoom::Use room = room_.begin(blob, rebuilds);
     if (rebuilds) co_await rebuild(file, chain);
     if (file->is_first_attempt()) co_await job_.blobs.announced(blob.whole.digest);
     const content::BlobRef held = blobs_.adopt(blob.whole);
     JobOutcome outcome;
     if (file->is_copied() || !job_.deps.is_here(held.digest)) outcome = co_await file->read(held);
-    room_.end(blob, rebuilds);
+    room = {};
     job_.deps.core.waits().notify();
     if (!outcome || !outcome->error) co_return outcome;
     has_damage_ = has_damage_ || was_here || job_.core.is_lost(held.digest);
@@ -222,7 +222,7 @@ class PublicationSource final : public JobSource {
 
   /// After a failure the blob is read whole.
   boost::asio::awaitable<void> rebuild(const FileFetch* file, std::vector<mirror::TreeBlob> chain) {
-    const auto base = blobs_.hold_briefly(chain.front().base);
+    const auto base = job_.deps.core.inventory().keep(chain.front().base);
     for (const mirror::TreeBlob& blob : chain) {
       file->hold(blob.delta.digest);
       co_await job_.blobs.announced(blob.delta.digest);

@@ -323,7 +323,8 @@ class UploadSource final : public JobSource {
         !BaseRoom(job_.deps.core.inventory())
              .may_use_base({{Digest(), entry.size}, {Digest(), entry.size / 2}, base->digest}))
       base = nullptr;
-    const auto held = base != nullptr ? blobs_.hold_briefly(base->digest) : nullptr;
+    const auto held =
+        base != nullptr ? job_.deps.core.inventory().keep(base->digest) : Inventory::Hold();
     cache::BlobHandle base_file;
     if (base != nullptr) base_file = co_await blobs_.open(base->digest);
     if (base_file && base_file->size() != base->size) base_file = nullptr;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/limits.hpp"
+#include "base/tally.hpp"
 #include "transfer/memory_scale.hpp"
 
 #include <cstdint>
@@ -24,25 +25,28 @@ class ChunkBudget {
     memory.apply(storing_max_, total_max_);
   }
 
-  /// Counts the chunk as filling. @return false if it has to wait for abandoned() or stored()
-  [[nodiscard]] bool try_begin(std::uint64_t bytes) {
-    if (bytes >= waiting_from && storing_ >= storing_max_) return false;
-    if (bytes > large_above && filling_ + storing_ + bytes > total_max_) return false;
-    filling_ += bytes;
+  /// What one fetch has of the budget.
+  struct Use {
+    Tally::Share filling, storing;
+  };
+
+  /// Counts the chunk as filling. @return false if it has to wait until other chunks have gone
+  [[nodiscard]] bool try_begin(Use& use, std::uint64_t bytes) {
+    if (bytes >= waiting_from && storing_.count() >= storing_max_) return false;
+    if (bytes > large_above && total_bytes() + bytes > total_max_) return false;
+    use.filling.add(filling_.take(bytes));
     return true;
   }
-  void abandoned(std::uint64_t bytes) { filling_ -= bytes; }
-  void filled(std::uint64_t bytes) {
-    filling_ -= bytes;
-    storing_ += bytes;
+  void filled(Use& use, std::uint64_t bytes) {
+    use.filling.give_back(bytes);
+    use.storing.add(storing_.take(bytes));
   }
-  void stored(std::uint64_t bytes) { storing_ -= bytes; }
+  [[nodiscard]] std::uint64_t total_bytes() const { return filling_.count() + storing_.count(); }
 
  private:
   std::uint64_t storing_max_ = storing_bytes_max;
   std::uint64_t total_max_ = total_bytes_max;
-  std::uint64_t filling_ = 0;
-  std::uint64_t storing_ = 0;
+  Tally filling_, storing_;
 };
 
 }  // namespace waggle::node

@@ -195,9 +195,8 @@ void CachedSegments::remove_partials(const Digest& digest) {
   if (!has_partials(digest) || inventory.holds().is_obsolete(digest)) return;
   deps_.core.input(
       [&](TimePoint now, transfer::Exchange& exchange) { exchange.close_unread(now, digest); });
-  inventory.hold(digest, cache::Hold::writer);  // spares a complete copy
+  const Inventory::Hold complete_copy = inventory.keep(digest);
   static_cast<void>(inventory.remove(deps_.core.now(), digest));
-  inventory.release_hold(deps_.core.now(), digest, cache::Hold::writer);
   deps_.core.pump();
 }
 

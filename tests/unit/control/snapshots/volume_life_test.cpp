@@ -53,6 +53,7 @@ struct LifeDisk final : Inventory::Host {
   std::set<Digest> announced;
   std::map<std::string, Volume> records;
   std::function<void(const Digest&)> on_removal;
+  std::function<TimePoint()> clock = [] { return TimePoint(); };
 
   void serve(TimePoint /*now*/, const Digest& /*digest*/,
              std::optional<std::uint64_t> /*size*/) override {}
@@ -68,6 +69,7 @@ struct LifeDisk final : Inventory::Host {
   void execute(RemovePartial /*remove*/) override {}
   std::vector<NodeId> holders_of(const Digest& /*digest*/) override { return {}; }
   void settle(TimePoint /*now*/) override {}
+  [[nodiscard]] TimePoint input_time() const override { return clock(); }
 };
 
 struct LifeDaemon {
@@ -100,6 +102,7 @@ class VolumeLife {
  public:
   explicit VolumeLife(std::uint64_t seed) : prng_(seed) {
     disk_.on_removal = [this](const Digest& blob) { check_removal(blob); };
+    disk_.clock = [this] { return now_; };
     restart();
   }
 
@@ -197,7 +200,7 @@ class VolumeLife {
     REQUIRE_MESSAGE((core.is_idle() || !work.running.empty() || core.poll_timeout()),
                     "nothing would wake the job");
     if (!core.is_idle()) return;
-    core.end_round(now_);
+    core.end_round();
     if (core.has_failed()) return end(id);
     REQUIRE(job.progress->at(now_).have_bytes == 3 * life_file_bytes);
     finish(id, job.command, work.snapshot);

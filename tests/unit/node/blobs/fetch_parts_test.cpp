@@ -70,25 +70,27 @@ TEST_SUITE("node/fetch_parts") {
 
   TEST_CASE("no chunk begins while 32 MiB wait for the disk, except a small one") {
     ChunkBudget budget;
+    ChunkBudget::Use use;
     for (int i = 0; i < 32; ++i) {
-      REQUIRE(budget.try_begin(limits::MiB));
-      budget.filled(limits::MiB);
+      REQUIRE(budget.try_begin(use, limits::MiB));
+      budget.filled(use, limits::MiB);
     }
-    CHECK_FALSE(budget.try_begin(256 * limits::KiB));
-    CHECK(budget.try_begin(20'000));
-    budget.stored(limits::MiB);
-    CHECK(budget.try_begin(256 * limits::KiB));
+    CHECK_FALSE(budget.try_begin(use, 256 * limits::KiB));
+    CHECK(budget.try_begin(use, 20'000));
+    use.storing.give_back(limits::MiB);
+    CHECK(budget.try_begin(use, 256 * limits::KiB));
   }
 
   TEST_CASE("large chunks that fill are bounded, and keep no smaller chunk waiting") {
     ChunkBudget budget;
+    ChunkBudget::Use use;
     std::uint64_t begun = 0;
     for (int request = 0; request < 64; ++request)
-      begun += budget.try_begin(4 * limits::MiB) ? 4U : 0U;
+      begun += budget.try_begin(use, 4 * limits::MiB) ? 4U : 0U;
     CHECK(begun * limits::MiB == ChunkBudget::total_bytes_max);
-    budget.abandoned(4 * limits::MiB);
-    CHECK(budget.try_begin(4 * limits::MiB));
-    CHECK(budget.try_begin(limits::MiB));
+    use.filling.give_back(4 * limits::MiB);
+    CHECK(budget.try_begin(use, 4 * limits::MiB));
+    CHECK(budget.try_begin(use, limits::MiB));
   }
 
   TEST_CASE_FIXTURE(ChunkBuffersFixture, "a buffer is reused once its last holder has dropped it") {

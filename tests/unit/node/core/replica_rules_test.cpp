@@ -43,10 +43,11 @@ TEST_SUITE("node/replica_rules") {
                                 {});
       const std::uint64_t disk_bytes = inventory.catalog().disk_bytes();
       inventory.disk_measured(0);
+      Tally::Share uncommitted;
       for (std::uint64_t written = limits::MiB; written <= 10 * limits::MiB;
            written += limits::MiB) {
         REQUIRE(inventory.make_room_to_write({}, limits::MiB, cache::CopyKind::ordinary, 0));
-        inventory.add_uncommitted(limits::MiB);
+        uncommitted.add(inventory.add_uncommitted(limits::MiB));
         if (measures)
           inventory.disk_measured(disk_bytes - inventory.catalog().disk_bytes() - written);
         inventory.upkeep({});
