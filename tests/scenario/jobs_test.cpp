@@ -54,6 +54,17 @@ TEST_SUITE("scenario/jobs") {
     }
   }
 
+  TEST_CASE("readers that are stopped at random moments finish later, and leave nothing taken") {
+    for (const std::uint64_t seed : sim::seeds(40)) {
+      auto plan = sim::JobPlan::draw(seed);
+      plan.draw_stops();
+      for (const auto& violation : sim::violations_of(plan, sim::run_job(plan))) {
+        FAIL_CHECK(violation.kind << ": " << violation.detail
+                                  << "\nreplay: build-quick/tests/sim/sim_jobs --stops " << seed);
+      }
+    }
+  }
+
   TEST_CASE("nodes that all read a blob in ranges keep up with their links") {
     for (const std::uint64_t holders : {0U, 1U}) {
       for (const std::uint64_t nodes : {4U, 8U}) {

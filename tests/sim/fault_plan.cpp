@@ -59,6 +59,8 @@ constexpr std::array<KindInfo, static_cast<std::size_t>(FaultKind::count)> kinds
     {"the origin's bytes are wrong", 1},
 }};
 
+constexpr std::array read_kind_names{"ordinary", "prefetch", "slice", "container"};
+
 bool is_about_node(FaultKind kind) {
   return kind <= FaultKind::late_join || kind == FaultKind::origin_stall ||
          (kind >= FaultKind::slow_link && kind <= FaultKind::wall_clock);
@@ -75,6 +77,7 @@ class Drawer {
     if (prng_.chance(0.2)) plan_.origin_bytes_per_second = 10e6;
     draw_faults();
     draw_reads();
+    draw_stops();
     return std::move(plan_);
   }
 
@@ -177,6 +180,37 @@ class Drawer {
     plan_.reads.push_back(read);
   }
 
+  // Several nodes begin together, as the ranks of a job do, and so share the holder or the origin.
+  void draw_stops() {
+    for (std::uint64_t count = 1 + prng_.below(4); count > 0; --count)
+      plan_.file_sizes.push_back(1 + prng_.below(prng_.chance(0.1) ? 24 * MiB : 8 * MiB));
+    if (prng_.chance(0.6)) plan_.holder = any_node();
+    for (std::uint64_t rounds = 1 + prng_.below(3); rounds > 0; --rounds) {
+      const Duration begin = between(20ms, 8s);
+      const Duration longest = 8ms * (1 << prng_.below(8));
+      for (NodeIndex node = 0; node < plan_.node_count; ++node) {
+        if (prng_.chance(0.6)) draw_stop(node, begin, longest);
+      }
+    }
+  }
+
+  void draw_stop(NodeIndex node, Duration begin, Duration longest) {
+    PlannedStop stop{.number = plan_.line_count(),
+                     .node = node,
+                     .begin = begin + between(0ms, 5ms),
+                     .patience = between(0ms, longest),
+                     .keeps_blobs = prng_.chance(0.7),
+                     .is_prefetch = prng_.chance(0.3)};
+    if (prng_.chance(0.25)) {
+      const std::size_t file = prng_.below(plan_.file_sizes.size());
+      const std::uint64_t first = prng_.below(plan_.file_sizes[file]);
+      const std::uint64_t end = first + 1 + prng_.below(4 * MiB);
+      const auto kind = static_cast<ReadKind>(prng_.below(read_kind_names.size()));
+      stop.read = {file, {first, end, stop.patience, kind}};
+    }
+    plan_.stops.push_back(stop);
+  }
+
   Prng prng_;
   FaultPlan plan_;
 };
@@ -212,6 +246,18 @@ std::string describe_read(const PlannedRead& read) {
   return line + "\n";
 }
 
+std::string describe_stop(const PlannedStop& stop) {
+  std::string what = fmt::format("{} the files{}", stop.keeps_blobs ? "keeps" : "copies",
+                                 stop.is_prefetch ? " in the background" : "");
+  if (stop.read) {
+    const auto& [file, plan] = *stop.read;
+    what = fmt::format("reads file {} from {} to {} ({})", file, megabytes(plan.begin),
+                       megabytes(plan.end), read_kind_names[static_cast<std::size_t>(plan.kind)]);
+  }
+  return fmt::format("{:4}  {:>7} s             node {} {} and is stopped after {} s\n",
+                     stop.number, seconds(stop.begin), stop.node, what, seconds(stop.patience));
+}
+
 }  // namespace
 
 FaultPlan FaultPlan::draw(std::uint64_t seed) { return Drawer(seed).draw(); }
@@ -220,6 +266,7 @@ FaultPlan FaultPlan::without(const std::set<std::size_t>& numbers) const {
   FaultPlan rest = *this;
   std::erase_if(rest.faults, [&](const Fault& fault) { return numbers.contains(fault.number); });
   std::erase_if(rest.reads, [&](const PlannedRead& read) { return numbers.contains(read.number); });
+  std::erase_if(rest.stops, [&](const PlannedStop& stop) { return numbers.contains(stop.number); });
   return rest;
 }
 
@@ -235,8 +282,13 @@ std::string FaultPlan::describe() const {
   for (std::size_t i = 0; i < sizes.size(); ++i) {
     text += fmt::format("      blob {}: {}\n", i, megabytes(sizes[i]));
   }
+  for (std::size_t i = 0; i < file_sizes.size(); ++i) {
+    text += fmt::format("      file {}: {}{}\n", i, megabytes(file_sizes[i]),
+                        holder ? fmt::format(", held by node {}", *holder) : "");
+  }
   for (const Fault& fault : faults) text += describe_fault(fault);
   for (const PlannedRead& read : reads) text += describe_read(read);
+  for (const PlannedStop& stop : stops) text += describe_stop(stop);
   return text;
 }
 

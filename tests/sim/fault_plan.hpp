@@ -6,6 +6,7 @@
 #include "sim/node.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -64,6 +65,18 @@ struct PlannedRead {
   ReadPlan plan;
 };
 
+/// One user's attempt at the plan's files, which is stopped at some moment.
+struct PlannedStop {
+  std::size_t number = 0;
+  NodeIndex node = 0;
+  Duration begin{0};
+  Duration patience{0};
+  bool keeps_blobs = true;
+  bool is_prefetch = false;
+  /// A client's read of one file. Without it, this is a job for all of them.
+  std::optional<std::pair<std::size_t, ReadPlan>> read;
+};
+
 struct FaultPlan {
   std::uint64_t seed = 0;
   std::size_t node_count = 0;
@@ -72,12 +85,17 @@ struct FaultPlan {
   std::vector<std::uint64_t> sizes;  ///< of the blobs
   std::vector<Fault> faults;
   std::vector<PlannedRead> reads;
+  std::vector<std::uint64_t> file_sizes;  ///< of further blobs, for the stops
+  std::optional<NodeIndex> holder;        ///< has those files from the start
+  std::vector<PlannedStop> stops;
 
   /// The same plan for the same seed, on every platform.
   [[nodiscard]] static FaultPlan draw(std::uint64_t seed);
   /// The plan less the lines of these numbers; nothing else in it changes.
   [[nodiscard]] FaultPlan without(const std::set<std::size_t>& numbers) const;
-  [[nodiscard]] std::size_t line_count() const { return faults.size() + reads.size(); }
+  [[nodiscard]] std::size_t line_count() const {
+    return faults.size() + reads.size() + stops.size();
+  }
   [[nodiscard]] bool has(FaultKind kind) const;
   /// One line each: number, times, what.
   [[nodiscard]] std::string describe() const;

@@ -6,6 +6,7 @@ sim_lib = static_library('waggle_sim',
   'hostile.cpp',
   'network.cpp',
   'node.cpp',
+  'node_jobs.cpp',
   'node_readers.cpp',
   'node_store.cpp',
   'origin.cpp',
@@ -16,7 +17,7 @@ sim_lib = static_library('waggle_sim',
   'checkers/membership_checker.cpp',
   'checkers/swarm_checker.cpp',
   include_directories: include_directories('..'), override_options: core_options, implicit_include_directories: false,
-  dependencies: [base_dep, node_core_dep, fmt_dep])
+  dependencies: [base_dep, control_core_dep, fmt_dep])
 # A library of its own, so that a unity build never joins these files with those above: they share local names.
 worlds_lib = static_library('waggle_sim_worlds',
   'worlds/announcement_watch.cpp',

@@ -6,9 +6,11 @@
 #include "sim/disk.hpp"
 #include "sim/hostile.hpp"
 #include "sim/network.hpp"
+#include "sim/node_jobs.hpp"
 #include "sim/trace.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,11 +22,20 @@ namespace waggle::sim {
 
 class Simulator;
 
+/// How a reader presents itself to the exchange.
+enum class ReadKind : std::uint8_t {
+  ordinary,
+  prefetch,   ///< of a job for which nobody waits
+  slice,      ///< a sparse range, as of a rank that loads its part of a model
+  container,  ///< a sparse range, after which the node prefetches the rest
+};
+
 /// The bytes [begin, end) of a blob, for which a client waits so long.
 struct ReadPlan {
   std::uint64_t begin = 0;
   std::uint64_t end = UINT64_MAX;
   std::optional<Duration> patience;  ///< then it hangs up
+  ReadKind kind = ReadKind::ordinary;
 };
 
 /// How one client's read of one blob stands.
@@ -39,8 +50,9 @@ struct Pull {
   bool hung_up = false;
   std::optional<SwarmId> swarm;
   ReaderId reader{};
-  std::uint64_t position = 0;  ///< what the reader has taken
-  TimePoint moved;             ///< when it took something last, or began to wait
+  std::uint64_t position = 0;                ///< what the reader has taken
+  TimePoint moved;                           ///< when it took something last, or began to wait
+  std::function<void(const Pull&)> on_over;  ///< optional; called once the reader has left
   [[nodiscard]] bool is_over() const { return finished || error || hung_up; }
 };
 
@@ -64,7 +76,11 @@ class Node {
   void block_arrived(SessionId session, const transfer::SendBlock& block, Variant variant,
                      std::uint64_t sender_size);
   void dial_failed(const NodeId& peer);
-  void pull(const Blob& blob, const std::string& origin, const ReadPlan& plan = {});
+  ReaderId pull(const Blob& blob, const std::string& origin, const ReadPlan& plan = {},
+                std::function<void(const Pull&)> on_over = nullptr);
+  void hang_up(ReaderId reader);
+  /// See transfer::Exchange::close_unread.
+  void close_unread(const Digest& digest);
   void send_on_session(const NodeId& to, node::AppKind kind, ByteView payload);
   void send_app(const NodeId& to, node::AppKind kind, ByteView payload);
   void contact(const Endpoint& address);
@@ -87,6 +103,7 @@ class Node {
 
   [[nodiscard]] node::Distributor& core() { return *core_; }
   [[nodiscard]] const node::Distributor& core() const { return *core_; }
+  [[nodiscard]] NodeJobs& jobs() { return jobs_; }
   [[nodiscard]] Simulator& simulator() const { return sim_; }
   /// This node's monotonic clock.
   [[nodiscard]] TimePoint now() const;
@@ -144,8 +161,8 @@ class Node {
   void fetch_over(FetchId id, const transfer::FetchEnd& end);
   void cancel(FetchId id);
   void read_on(SwarmId swarm);
+  void add_reader(const Pull& pull);
   void end_reader(const Pull& pull, Duration after);
-  void hang_up(ReaderId reader);
   [[nodiscard]] Duration disk_time(Duration usual) const { return usual * disk_.slowness; }
   void check_sealed_once(ByteView datagram);
   void note_bypass(const transfer::StartFetch& start);
@@ -164,6 +181,7 @@ class Node {
   SeededRandomSource random_;
   TimePoint host_paused_until_{};
   std::unique_ptr<node::Distributor> core_;
+  NodeJobs jobs_{*this};
   std::map<SessionId, SessionEnd> sessions_;
   std::map<SwarmId, transfer::SwarmKey> swarms_;
   std::map<SwarmId, std::set<ChunkIndex>> ready_;

@@ -8,7 +8,8 @@ namespace waggle::sim {
 
 using namespace std::chrono_literals;
 
-void Node::pull(const Blob& blob, const std::string& origin, const ReadPlan& plan) {
+ReaderId Node::pull(const Blob& blob, const std::string& origin, const ReadPlan& plan,
+                    std::function<void(const Pull&)> on_over) {
   sim_.trace().add(sim_.now(), index_, "pull", blob.size);
   Pull pull;
   pull.blob = blob;
@@ -16,15 +17,17 @@ void Node::pull(const Blob& blob, const std::string& origin, const ReadPlan& pla
   pull.plan = plan;
   pull.plan.end = std::min(plan.end, blob.size);
   pull.position = plan.begin;
+  pull.on_over = std::move(on_over);
   pull.started = pull.moved = sim_.now();
   pull.reader = ReaderId{next_reader_++};
   if (core_->inventory().catalog().find_blob(blob.digest) != nullptr) {
     pull.first_chunk = pull.finished = sim_.now();
+    if (pull.on_over) end_reader(pull, 0ns);
   } else {
     pull.swarm = core_->open(now(), {blob.digest, origin});
     expect(sim_, pull.swarm.has_value(), "there is room for a swarm");
     swarms_.try_emplace(*pull.swarm, transfer::SwarmKey{blob.digest, origin});
-    core_->exchange().add_reader(now(), *pull.swarm, pull.reader, plan.begin);
+    add_reader(pull);
     core_->settle(now());
     if (core_->exchange().is_proven(*pull.swarm)) {
       pull.first_chunk = pull.finished = sim_.now();
@@ -38,6 +41,25 @@ void Node::pull(const Blob& blob, const std::string& origin, const ReadPlan& pla
     sim_.at_node(index_, *plan.patience,
                  [reader = pull.reader](Node& node) { node.hang_up(reader); });
   }
+  return pull.reader;
+}
+
+void Node::add_reader(const Pull& pull) {
+  transfer::Exchange& exchange = core_->exchange();
+  const ReadKind kind = pull.plan.kind;
+  const bool is_lazy = kind == ReadKind::slice || kind == ReadKind::container;
+  if (kind == ReadKind::container) exchange.mark_container(*pull.swarm);
+  if (kind == ReadKind::slice) exchange.set_read_ahead(*pull.swarm, transfer::ReadAhead::frugal);
+  // A read up to the blob's end waits for the proof, which needs all chunks.
+  exchange.add_reader(now(), *pull.swarm, pull.reader, pull.plan.begin, is_lazy,
+                      is_lazy && pull.plan.end < pull.blob.size ? pull.plan.end : 0);
+  if (kind == ReadKind::prefetch) exchange.set_prefetch(*pull.swarm, pull.reader, true);
+}
+
+void Node::close_unread(const Digest& digest) {
+  core_->exchange().close_unread(now(), digest);
+  core_->settle(now());
+  pump();
 }
 
 void Node::hang_up(ReaderId reader) {
@@ -50,8 +72,12 @@ void Node::hang_up(ReaderId reader) {
 }
 
 void Node::end_reader(const Pull& pull, Duration after) {
-  later(after, [this, swarm = *pull.swarm, reader = pull.reader](TimePoint now) {
-    core_->exchange().remove_reader(now, swarm, reader);
+  later(after, [this, pull](TimePoint now) {
+    if (pull.swarm) core_->exchange().remove_reader(now, *pull.swarm, pull.reader);
+    if (!pull.on_over) return;
+    core_->settle(now);
+    pump();
+    pull.on_over(pull);
   });
 }
 
@@ -62,7 +88,8 @@ std::size_t Node::buffer_count(SwarmId swarm) const {
 }
 
 bool Node::pulls_done() const {
-  return std::all_of(pulls_.begin(), pulls_.end(), [](const Pull& pull) { return pull.is_over(); });
+  return jobs_.running_count() == 0 &&
+         std::all_of(pulls_.begin(), pulls_.end(), [](const Pull& pull) { return pull.is_over(); });
 }
 
 void Node::run(const transfer::ChunkReady& ready) {

@@ -37,6 +37,12 @@ RandomRun::RandomRun(const FaultPlan& plan) : plan_(plan), simulator_(config_of(
     schedule(fault);
   }
   for (const PlannedRead& read : plan_.reads) schedule(read);
+  for (const std::uint64_t size : plan_.file_sizes) {
+    const Blob& file = files_.emplace_back(make_blob("file" + std::to_string(files_.size()), size));
+    simulator_.origin().add(file);
+    if (plan_.holder) simulator_.disk(*plan_.holder).blobs[file.digest] = size;
+  }
+  for (const PlannedStop& stop : plan_.stops) schedule(stop);
 }
 
 void RandomRun::require(bool holds, const std::string& what) {
@@ -60,6 +66,20 @@ void RandomRun::schedule(const PlannedRead& read) {
   at(read.begin, [this, read] {
     if (simulator_.node(read.node) == nullptr) return;
     simulator_.pull(read.node, blobs_[read.blob], std::nullopt, read.plan);
+  });
+}
+
+void RandomRun::schedule(const PlannedStop& stop) {
+  at(stop.begin, [this, stop] {
+    if (simulator_.node(stop.node) == nullptr) return;
+    for (const Blob& file : files_) ++simulator_.memory().stops[file.digest];
+    if (stop.read)
+      return simulator_.pull(stop.node, files_[stop.read->first], std::nullopt, stop.read->second);
+    const JobOrder order{.files = files_,
+                         .keeps_blobs = stop.keeps_blobs,
+                         .is_prefetch = stop.is_prefetch,
+                         .patience = stop.patience};
+    simulator_.at_node(stop.node, 0ms, [order](Node& node) { node.jobs().start(order); });
   });
 }
 
@@ -240,6 +260,7 @@ void RandomRun::everybody_gets_everything() {
   for (int tries = is_honest ? 1 : 3; tries > 0; --tries) {
     for (NodeIndex i = 0; i < simulator_.size(); ++i) {
       for (const Blob& blob : blobs_) simulator_.pull(i, blob);
+      simulator_.at_node(i, 0ms, [this](Node& node) { node.jobs().start({.files = files_}); });
     }
     require(simulator_.run_until(pulls_done, is_honest ? 120s : 600s), "every read ends");
     simulator_.run_for(1s);
@@ -248,6 +269,10 @@ void RandomRun::everybody_gets_everything() {
     for (std::size_t b = 0; b < blobs_.size(); ++b) {
       require(simulator_.disk(i).blobs.contains(blobs_[b].digest),
               "node " + std::to_string(i) + " has blob " + std::to_string(b) + " in the end");
+    }
+    for (std::size_t f = 0; f < files_.size(); ++f) {
+      require(simulator_.disk(i).blobs.contains(files_[f].digest),
+              "node " + std::to_string(i) + " has file " + std::to_string(f) + " in the end");
     }
   }
   require(simulator_.run_until(converged, 60s), "all indexes agree 60 s after the last commit");
@@ -273,11 +298,14 @@ void RandomRun::check_upstream_bytes() {
   std::uint64_t most = (1 + copies) * total + plan_.faults.size() *
                                                   std::min(extents_per_fault, extents) *
                                                   limits::extent_bytes;
-  for (const auto& [digest, bytes] : simulator_.memory().bypass_bytes) most += bytes;
+  std::uint64_t sent = 0;
+  for (const Blob& blob : blobs_) {
+    most += simulator_.memory().bypass_bytes[blob.digest];
+    sent += simulator_.origin().egress_bytes(blob.digest);
+  }
   most += simulator_.memory().takeovers * limits::extent_bytes;
-  require(simulator_.origin().egress_bytes() <= most,
-          "upstream sent " + std::to_string(simulator_.origin().egress_bytes()) +
-              " bytes, at most " + std::to_string(most) + " were due");
+  require(sent <= most, "upstream sent " + std::to_string(sent) + " bytes, at most " +
+                            std::to_string(most) + " were due");
 }
 
 }  // namespace waggle::sim

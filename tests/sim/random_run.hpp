@@ -29,6 +29,7 @@ class RandomRun {
   void schedule_origin(const Fault& fault);
   void schedule_rotation(const Fault& fault);
   void schedule(const PlannedRead& read);
+  void schedule(const PlannedStop& stop);
   void stop(NodeIndex node, bool reset_sessions);
   void start(NodeIndex node);
   void require(bool holds, const std::string& what);
@@ -38,6 +39,7 @@ class RandomRun {
   FaultPlan plan_;
   Simulator simulator_;
   std::vector<Blob> blobs_;
+  std::vector<Blob> files_;
   std::multimap<Duration, std::function<void()>> acts_;
   std::set<NodeIndex> late_;
   std::vector<std::string> failures_;

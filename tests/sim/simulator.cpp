@@ -267,7 +267,10 @@ void Simulator::overhear(NodeIndex receiver, Endpoint from, ByteView datagram) {
 }
 
 void Simulator::wind_down() {
-  run_for(75s);
+  for (int second = 0; second < 75; ++second) {
+    run_for(1s);
+    check_returned(*this);
+  }
   check_leaks(*this);
 }
 

@@ -40,8 +40,10 @@ struct CheckMemory {
   TimePoint origin_ill_at = TimePoint{} - std::chrono::hours(1);
   std::uint64_t faults = 0;                      ///< each may cost some extents
   std::map<Digest, std::uint64_t> bypass_bytes;  ///< fetched outside claims for starving readers
-  std::uint64_t takeovers = 0;                   ///< extents that registrars granted again
-  std::uint64_t extra_copies = 0;                ///< sides of partitions, lost caches
+  std::map<Digest, std::uint64_t>
+      stops;                       ///< each stopped attempt may have fetched an extent in vain
+  std::uint64_t takeovers = 0;     ///< extents that registrars granted again
+  std::uint64_t extra_copies = 0;  ///< sides of partitions, lost caches
 };
 
 /// Ends the program unless `holds`: the story, the last lines of the trace, and `invariant`.
@@ -64,6 +66,9 @@ void check_membership(Simulator& simulator);
 /// Gossip stays within its budget, tables and buffers within theirs; no buffer or fetch outlives
 /// its swarm.
 void check_limits(Simulator& simulator);
+/// A node without swarms has got back all that its swarms, readers and jobs took. Due each second
+/// at the end, because an idle session soon closes and takes its counts with it.
+void check_returned(Simulator& simulator);
 /// At the end, after a minute without readers: no swarm, session, fetch, buffer or timer is left.
 void check_leaks(Simulator& simulator);
 

@@ -60,6 +60,16 @@ void check_limits(Simulator& simulator) {
   if (simulator.now() >= simulator.memory().second_next) check_gossip_rate(simulator);
 }
 
+void check_returned(Simulator& simulator) {
+  for (NodeIndex i = 0; i < simulator.size(); ++i) {
+    const Node* node = simulator.node(i);
+    if (node == nullptr || node->core().exchange().stats().swarms > 0) continue;
+    const std::string held = describe_held(node->core().holdings());
+    expect(simulator, held.empty(),
+           "all that was taken is back, but node " + std::to_string(i) + " has " + held);
+  }
+}
+
 void check_leaks(Simulator& simulator) {
   for (NodeIndex i = 0; i < simulator.size(); ++i) {
     const Node* node = simulator.node(i);

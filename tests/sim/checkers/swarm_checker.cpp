@@ -36,7 +36,8 @@ void check_egress(Simulator& simulator) {
   for (const auto& [digest, blob] : simulator.origin().blobs()) {
     const std::uint64_t extents =
         std::min<std::uint64_t>(refetched_extents_per_fault, blob.layout().extent_count()) *
-        memory.faults;
+            memory.faults +
+        memory.stops[digest];
     const std::uint64_t most = blob.size * (1 + memory.extra_copies) + memory.bypass_bytes[digest] +
                                memory.takeovers * limits::extent_bytes +
                                extents * std::min(blob.size, limits::extent_bytes);

@@ -188,6 +188,17 @@ void JobPlan::cut_into(std::uint64_t files, std::size_t at_once) {
   }
 }
 
+void JobPlan::draw_stops() {
+  Prng prng(mix_seed(seed ^ 0x73746f7073U));
+  const double seconds = static_cast<double>(blob_bytes) / healthy_rate;
+  for (JobNode& node : nodes) {
+    for (std::uint64_t count = node.is_holder ? 0 : prng.below(4); count > 0; --count) {
+      node.stops.push_back({node.start + from_seconds(seconds * prng.unit() * prng.unit()),
+                            from_seconds(prng.chance(0.5) ? 0 : prng.unit()), prng.chance(0.7)});
+    }
+  }
+}
+
 SwarmWorldConfig JobPlan::world_config() const {
   SwarmWorldConfig config{.node_count = nodes.size(),
                           .seed = seed,

@@ -34,6 +34,13 @@ inline constexpr std::array<std::string_view, 6> read_pattern_names{
 
 [[nodiscard]] inline double in_mbit(double bytes_per_second) { return bytes_per_second * 8 / 1e6; }
 
+/// A node's client is stopped, and then asks again for what it was reading.
+struct JobStop {
+  Duration at{};
+  Duration pause{};
+  bool closes = false;  ///< see SwarmWorld::hang_up
+};
+
 struct JobNode {
   std::size_t zone = 0;
   double rate = 0;  ///< in each direction [bytes/s]
@@ -46,6 +53,7 @@ struct JobNode {
   bool is_keyless = false;                     ///< the origin refuses it
   bool is_corrupt = false;                     ///< all that it sends is wrong
   std::optional<double> upload_rate{};         ///< if it differs from `rate`
+  std::vector<JobStop> stops{};
 
   [[nodiscard]] PortRates port_rates() const { return {upload_rate.value_or(rate), rate}; }
 
@@ -91,6 +99,8 @@ struct JobPlan {
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
   /// Replaces the blob with files, of which each reader takes several at a time.
   void cut_into(std::uint64_t files, std::size_t at_once);
+  /// Stops the readers at random moments. The bounds on bytes do not hold for such a job.
+  void draw_stops();
   [[nodiscard]] SwarmWorldConfig world_config() const;
   /// One line, without a line break.
   [[nodiscard]] std::string describe() const;

@@ -62,6 +62,7 @@ class JobRun {
     }
     result_.origin_bytes = world_.origin_bytes();
     result_.origin_requests = world_.origin_requests();
+    result_.leak = world_.wind_down();
     return result_;
   }
 
@@ -96,6 +97,7 @@ class JobRun {
         world_.hold(index, blob_of(file));
     }
     if (node.crashes_at) world_.crash(index, job_begin + *node.crashes_at);
+    for (const JobStop& stop : node.stops) world_.hang_up(index, job_begin + stop.at, stop.closes);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
       request_next(index, job_begin + node.start);
   }
@@ -103,12 +105,25 @@ class JobRun {
   void request_next(NodeIndex index, TimePoint at) {
     const JobNode& node = plan_.nodes[index];
     if (next_range_[index] == node.ranges.size()) return;
-    const BlobRange range = node.ranges[next_range_[index]++];
+    request(index, node.ranges[next_range_[index]++], at);
+  }
+
+  void request(NodeIndex index, BlobRange range, TimePoint at) {
+    const JobNode& node = plan_.nodes[index];
     trace(index, fmt::format("Read {:.3f}-{:.3f} MiB at {:.4f}", in_mib(range.begin),
                              in_mib(range.end), to_seconds(at - job_begin)));
     world_.request(index, blob_of(range),
                    node.pattern == ReadPattern::whole ? std::nullopt : std::optional(range), at,
-                   [this, index](const SwarmRead& read) { read_over(index, read); });
+                   [this, index, range](const SwarmRead& read) {
+                     if (!read.has_hung_up) return read_over(index, read);
+                     request(index, range, world_.now() + pause_of(index));
+                   });
+  }
+
+  /// Of the stop that the node has just met.
+  [[nodiscard]] Duration pause_of(NodeIndex index) const {
+    const std::vector<JobStop>& stops = plan_.nodes[index].stops;
+    return std::ranges::find(stops, world_.now() - job_begin, &JobStop::at)->pause;
   }
 
   void read_over(NodeIndex index, const SwarmRead& read) {
@@ -141,6 +156,9 @@ JobResult run_job(const JobPlan& plan, bool traces) { return JobRun(plan, traces
 
 std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& result) {
   std::vector<JobViolation> found;
+  if (!result.leak.empty()) found.push_back({"leak", result.leak});
+  const bool has_stops =
+      std::ranges::any_of(plan.nodes, [](const JobNode& node) { return !node.stops.empty(); });
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const JobNode& node = plan.nodes[i];
     const JobNodeResult& got = result.nodes[i];
@@ -149,14 +167,14 @@ std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& re
                        fmt::format("n{} read {:.2f} of {:.2f} MiB", i, in_mib(got.read_bytes),
                                    in_mib(node.read_bytes()))});
     }
-    if (got.traffic.received() > received_bytes_max(node).value_or(UINT64_MAX)) {
+    if (!has_stops && got.traffic.received() > received_bytes_max(node).value_or(UINT64_MAX)) {
       found.push_back({fmt::format("received {}{}", name_of(node.pattern),
                                    got.asked_for_all ? " (not sparse)" : ""),
                        fmt::format("n{} got {:.2f} for {:.2f} MiB", i,
                                    in_mib(got.traffic.received()), in_mib(node.read_bytes()))});
     }
   }
-  if (result.origin_bytes > origin_bytes_max(plan)) {
+  if (!has_stops && result.origin_bytes > origin_bytes_max(plan)) {
     found.push_back(
         {"origin", fmt::format("{:.2f} copies", quotient(result.origin_bytes, plan.blob_bytes))});
   }

@@ -23,13 +23,14 @@ struct JobResult {
   std::vector<JobNodeResult> nodes;
   std::uint64_t origin_bytes = 0, origin_requests = 0;
   std::uint64_t crossing_bytes = 0;  ///< payload between nodes of different zones
+  std::string leak;                  ///< see SwarmWorld::wind_down
 };
 
 /// Runs until all reads are over and no more payload arrives.
 /// @param traces  print each read, message and origin request to stdout
 [[nodiscard]] JobResult run_job(const JobPlan& plan, bool traces = false);
 
-/// Unfinished reads and exceeded byte bounds. Times and bytes between zones are not judged.
+/// Unfinished reads, leaks and exceeded byte bounds. Times and bytes between zones are not judged.
 [[nodiscard]] std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& result);
 
 /// A line for each node, and one with the totals.

@@ -20,6 +20,7 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --table        a line for each node; the default for one seed
   --trace        each read, message and origin request
   --quiet        only the summary
+  --stops        the readers are stopped at random moments, and ask again
   --nodes-max=N  draws up to N nodes instead of 16
 These replace a drawn value:
   --nodes=N --mib=N --mbit=N --zones=N --holders=N --slow=N --spread-ms=N
@@ -30,12 +31,12 @@ These replace a drawn value:
   --files=N      all nodes read so many whole files, --at-once=N (3) at a time
   --cross-zone=origin
   --pattern=whole|whole_ranges|interleaved|slice_ranges|slice|header
-The exit status is 1 if a read did not finish or a byte bound was exceeded.
+The exit status is 1 if a read did not finish, a resource leaked or a byte bound was exceeded.
 )";
 
 struct Options {
   std::uint64_t first = 1, last = 0;
-  bool table = false, trace = false, quiet = false;
+  bool table = false, trace = false, quiet = false, stops = false;
   JobChoices choices;
 };
 
@@ -75,6 +76,7 @@ bool parse_choice(std::string_view name, std::string_view value, JobChoices& cho
 bool parse_argument(std::string_view text, Options& options) {
   if (text == "--table") return options.table = true;
   if (text == "--trace") return options.trace = true;
+  if (text == "--stops") return options.stops = true;
   if (text == "--quiet") return options.quiet = true;
   if (const auto equals = text.find('='); equals != std::string_view::npos)
     return parse_choice(text.substr(0, equals), text.substr(equals + 1), options.choices);
@@ -163,7 +165,8 @@ int main(int count, char** arguments) {
   const bool is_single = options.first == options.last;
   Summary summary;
   for (std::uint64_t seed = options.first; seed <= options.last; ++seed) {
-    const JobPlan plan = JobPlan::draw(seed, options.choices);
+    JobPlan plan = JobPlan::draw(seed, options.choices);
+    if (options.stops) plan.draw_stops();
     if (!options.quiet) fmt::print("{}\n", plan.describe());
     const JobResult result = run_job(plan, options.trace);
     summary.add(plan, result);

@@ -160,6 +160,18 @@ void SwarmNode::open(const Blob& blob, std::optional<BlobRange> range,
   if (ready_.contains(*swarm)) reader_moves(*swarm);
 }
 
+void SwarmNode::hang_up(bool closes) {
+  for (SwarmRead& read : reads_) {
+    if (read.is_over()) continue;
+    read.has_hung_up = true;
+    report_over(read);
+    exchange_.remove_reader(now(), read.swarm, read.reader);
+    pump();
+    if (closes) exchange_.close_unread(now(), read.blob.digest);
+    pump();
+  }
+}
+
 void SwarmNode::take(const Blob& blob) {
   if (proven_.insert(blob.digest).second) note_arrived(blob, {0, blob.size});
   exchange_.blob_available(now(), blob.digest, blob.size);

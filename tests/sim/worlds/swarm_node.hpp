@@ -30,6 +30,7 @@ class SwarmNode final : public transfer::ClusterView {
   // Inputs. Each ends in a pump.
   void open(const Blob& blob, std::optional<BlobRange> range,
             std::function<void(const SwarmRead&)> on_over);
+  void hang_up(bool closes);    ///< see SwarmWorld::hang_up
   void take(const Blob& blob);  ///< it is complete here
   void heard(const NodeId& sender, const Bytes& message);
   void heard(const NodeId& sender, const transfer::BlockFrame& frame, std::uint32_t wrong_blocks);

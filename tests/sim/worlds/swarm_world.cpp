@@ -11,6 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr Duration wind_down_time_max = std::chrono::minutes(5);
 constexpr Duration dial_timeout = 3s;
 
 std::vector<PortRates> all_ports(const SwarmWorldConfig& config) {
@@ -87,6 +88,12 @@ void SwarmWorld::request(NodeIndex index, const Blob& blob, std::optional<BlobRa
       nodes_[index]->open(blob, range, on_over);
     else
       --unfinished_;
+  });
+}
+
+void SwarmWorld::hang_up(NodeIndex index, TimePoint at, bool closes) {
+  events_.at(at, [this, index, closes] {
+    if (nodes_[index]) nodes_[index]->hang_up(closes);
   });
 }
 
@@ -177,6 +184,25 @@ const std::vector<Midstate>& SwarmWorld::midstates(const Digest& digest) {
 void SwarmWorld::run_until(TimePoint end) {
   while (!events_.empty() && events_.next_time() <= end) events_.step();
   events_.advance_to(end);
+}
+
+// Each node is asked once its swarms have ended, because an idle session soon closes and takes its
+// counts with it.
+std::string SwarmWorld::wind_down() {
+  const TimePoint end = now() + wind_down_time_max;
+  for (bool has_swarms = true; has_swarms;) {
+    run_until(now() + std::chrono::seconds(1));
+    has_swarms = false;
+    for (NodeIndex i = 0; i < size(); ++i) {
+      if (!nodes_[i]) continue;
+      if (stats(i).swarms > 0 && now() < end) {
+        has_swarms = true;
+      } else if (const auto held = describe_held(nodes_[i]->exchange().holdings()); !held.empty()) {
+        return "n" + std::to_string(i) + " has " + held;
+      }
+    }
+  }
+  return {};
 }
 
 bool SwarmWorld::run_until_done(Duration budget) {

@@ -94,7 +94,8 @@ struct SwarmRead {
   std::optional<TimePoint> finished;
   std::optional<transfer::SwarmError> error;
   std::function<void(const SwarmRead&)> on_over;  ///< optional; called from the event loop
-  [[nodiscard]] bool is_over() const { return finished || error; }
+  bool has_hung_up = false;
+  [[nodiscard]] bool is_over() const { return finished || error || has_hung_up; }
 };
 
 class SwarmNode;
@@ -110,6 +111,9 @@ class SwarmWorld {
   /// blob. `on_over` may send the next one.
   void request(NodeIndex node, const Blob& blob, std::optional<BlobRange> range, TimePoint at,
                std::function<void(const SwarmRead&)> on_over);
+  /// The clients of `node` hang up at `at`. With `closes`, their swarms end at once, as after a
+  /// stopped job.
+  void hang_up(NodeIndex node, TimePoint at, bool closes);
   /// `node` holds it, and everybody knows.
   void hold(NodeIndex node, const Blob& blob);
   /// kill -9: sessions are reset, members learn of it later. Now or at `at`.
@@ -128,6 +132,8 @@ class SwarmWorld {
   void run_until(TimePoint end);
   /// Until every read of a live node is over; false when `budget` passed first.
   bool run_until_done(Duration budget);
+  /// Runs until the idle swarms have ended. Returns what a node then still holds; empty if nothing.
+  [[nodiscard]] std::string wind_down();
 
   [[nodiscard]] TimePoint now() const { return events_.now(); }
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
