@@ -1,4 +1,4 @@
-"""Seeded histories of names with real processes. tests/unit/control/publications has the simulated ones."""
+"""Seeded histories of names with real processes. tests/unit/control/sources/publications has the simulated ones."""
 
 import concurrent.futures
 import http.client

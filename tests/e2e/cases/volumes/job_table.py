@@ -34,10 +34,10 @@ def for_all_sources(title, holder_count=1):
     return register
 
 
-def expect_delivered(source, job):
+def expect_delivered(node, job):
     """What `warm` has cached is looked at through a mount."""
     if job.verb in ("warm", "pin"):
-        run(source.node, "mount", job.name, job.directory)
+        run(node, "mount", job.name, job.directory)
     expect(job.written() == job.files, f"{job.verb}: the files are wrong or missing")
 
 
@@ -54,7 +54,7 @@ def expect_repeatable(source, ended):
     source.cluster.wait_joined()
     for job in ended:
         run(source.node, *job.words())
-        expect_delivered(source, job)
+        expect_delivered(source.node, job)
 
 
 def start_all_verbs(context, source, size):
@@ -88,7 +88,7 @@ def expect_no_room(context, source, advice):
     expect_no_trace(source, refused)
     for job in (source.job(verb, content) for verb in source.verbs if verb in COPYING_VERBS):
         run(source.node, *job.words())
-        expect_delivered(source, job)
+        expect_delivered(source.node, job)
 
 
 @for_all_sources("too large for the cache: it is refused and evicts nothing, but can be copied")
@@ -122,7 +122,7 @@ def _(_context, source):
         run(source.node, *job.words())
         blobs = pathlib.Path(source.node.config["node"]["data_dir"]).glob("blobs/*/*/*")
         expect(verb in COPYING_VERBS or any(sample in path.read_bytes() for path in blobs), f"{verb}: the damage has stayed")
-        expect_delivered(source, job)
+        expect_delivered(source.node, job)
 
 
 @for_all_sources("lost holder: another one takes over", holder_count=2)
@@ -133,7 +133,7 @@ def _(context, source):
     source.holders[0].kill9()
     for job, process in running:
         finish(process)
-        expect_delivered(source, job)
+        expect_delivered(source.node, job)
 
 
 @for_all_sources("cancel: nothing is left, and the command can be repeated")
@@ -166,7 +166,7 @@ def _(context, source):
     for job, process in running:
         if job not in ended:
             finish(process)
-            expect_delivered(source, job)
+            expect_delivered(source.node, job)
     expect_no_trace(source, ended)
     expect_repeatable(source, ended)
 
