@@ -29,6 +29,12 @@ configure() {
   fi
 }
 
+# configure_for_edits DIR OPTIONS...: a unity build in which an edited file is compiled by itself.
+configure_for_edits() {
+  CXX="$(printf %q "$PWD/dev.d/build/split_unity.py") ${CXX:-$(command -v ccache || true) c++}" \
+    configure "$1" "${unity_options[@]}" "${@:2}"
+}
+
 # compile DIR TARGETS...: prints only the progress and the compiler's errors.
 compile() { python3 dev.d/build/run_ninja.py "$1" "$jobs" "${@:2}" || exit 1; }
 
@@ -41,12 +47,12 @@ configure_main() {
   set_up
   # A plain `meson setup build` may have come first, and leaves the tests out.
   if [ -e build/build.ninja ] && [ ! -d build/tests ]; then meson setup --reconfigure build -Dtests=true >/dev/null; fi
-  configure build "${unity_options[@]}" -Dtests=true
+  configure_for_edits build -Dtests=true
 }
 
 configure_quick() {
   set_up
-  configure build-quick "${unity_options[@]}" -Dtests=true -Dquick=true
+  configure_for_edits build-quick -Dtests=true -Dquick=true
 }
 
 compile_with_notice() {
@@ -100,7 +106,7 @@ write_checksums() (
 # Clang compiles it in half the time of GCC. Warnings are checked in the GCC build.
 configure_with_clang() {
   dev.d/build/setup.sh build clang || exit 1
-  CC=clang-19 CXX='ccache clang++-19' configure "$@" --buildtype=debug -Db_sanitize=address,undefined \
+  CC=clang-19 CXX='ccache clang++-19' configure_for_edits "$@" --buildtype=debug -Db_sanitize=address,undefined \
     -Db_lundef=false -Dwerror=false
 }
 
