@@ -39,22 +39,9 @@ fuzz_sources = []
 foreach name : fuzz_targets.keys()
   fuzz_sources += name + '_fuzz.cpp'
 endforeach
-if get_option('fuzz')
-  fuzz_main_lib = static_library('fuzz_main', 'target.cpp', 'fuzz_main.cpp', dependencies: base_dep)
-  foreach name, dep : fuzz_targets
-    fuzzed_sources = []
-    foreach path : fuzzed_files.get(name, [])
-      fuzzed_sources += '../../src' / path
-    endforeach
-    fuzzed_lib = name in fuzzed_files ? static_library('fuzzed_' + name, fuzzed_sources, dependencies: [dep, base_dep]) : []
-    executable('fuzz_' + name, name + '_fuzz.cpp', link_whole: fuzz_main_lib, link_with: fuzzed_lib,
-      link_args: '-fsanitize=fuzzer', override_options: ['unity=off'],
-      include_directories: fuzz_include, dependencies: [dep, base_dep])
-  endforeach
-endif
 # In the sanitizer build, where replaying says most; elsewhere on request: compiling it takes a minute of CPU.
+sanitized = get_option('b_sanitize').contains('address')
 if get_option('tests')
-  sanitized = get_option('b_sanitize').contains('address')
   fuzz_replay = executable('fuzz_replay', 'target.cpp', 'replay_main.cpp', fuzz_sources,
     build_by_default: sanitized, override_options: ['optimization=0', 'unity=off'],
     include_directories: fuzz_include, cpp_args: test_check_args, dependencies: daemon_dep)
@@ -62,4 +49,23 @@ if get_option('tests')
     unit_executables += fuzz_replay
     test('fuzz_corpus', fuzz_replay, args: meson.current_source_dir() / 'corpus', timeout: 120)
   endif
+endif
+# The sanitizer build links each target too, from the objects of fuzz_replay: that finds a file missing in fuzzed_files.
+if get_option('fuzz') or (sanitized and cpp.get_id() == 'clang')
+  fuzz_main_lib = static_library('fuzz_main', 'target.cpp', 'fuzz_main.cpp', dependencies: base_dep)
+  foreach name, dep : fuzz_targets
+    fuzzed_sources = []
+    foreach path : fuzzed_files.get(name, [])
+      fuzzed_sources += '../../src' / path
+    endforeach
+    fuzzed_lib = name in fuzzed_files ? static_library('fuzzed_' + name, fuzzed_sources, dependencies: [dep, base_dep]) : []
+    source = name + '_fuzz.cpp'
+    target = get_option('fuzz') ? {'sources': source} : {'objects': fuzz_replay.extract_objects(source)}
+    fuzz_program = executable('fuzz_' + name, kwargs: target, link_whole: fuzz_main_lib, link_with: fuzzed_lib,
+      link_args: '-fsanitize=fuzzer', override_options: ['unity=off'],
+      include_directories: fuzz_include, dependencies: [dep, base_dep])
+    if get_option('tests')
+      unit_executables += fuzz_program
+    endif
+  endforeach
 endif
