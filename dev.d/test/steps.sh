@@ -5,6 +5,7 @@ passed=0
 failed=0
 retries=()
 failures=()
+times=()
 
 # failure_lines LOG: each failed test with the first line of its reason, or else the end of the log.
 failure_lines() {
@@ -32,13 +33,16 @@ step() {
     failed=$((failed + 1))
   fi
   if [ $status != 0 ]; then verdict=', FAILED'; fi
+  times+=("$(printf '%5d s  %s%s' $((SECONDS - began)) "$title" "$verdict")")
   printf '== %s: %d s%s\n' "$title" $((SECONDS - began)) "$verdict"
 }
 
-# Prints the retries of end-to-end cases, the failures and the totals; fails if any step failed. The failures are
-# repeated because a CI service may keep only the end of a long log.
+# Prints each step's time, the retries of end-to-end cases, the failures and the totals; fails if any step failed.
+# They are repeated because a CI service may keep only the end of a long log.
 finish_steps() {
-  printf '\nretries: %d\n' ${#retries[@]}
+  printf '\ntime: %d s\n' $SECONDS
+  printf '  %s\n' "${times[@]}"
+  printf 'retries: %d\n' ${#retries[@]}
   if [ ${#retries[@]} != 0 ]; then printf '  %s\n' "${retries[@]}"; fi
   if [ ${#failures[@]} != 0 ]; then printf 'failed in %s\n%s\n' "${failures[@]}"; fi
   printf '%d passed, %d failed\n' $passed $failed

@@ -28,8 +28,8 @@ CASE_SECONDS_MAX = 240
 
 
 def default_jobs():
-    """Full sizes and sanitized programs need the whole machine."""
-    return 1 if {"WAGGLE_SOAK", "WAGGLE_SANITIZED"} & set(os.environ) else min(len(os.sched_getaffinity(0)), 8)
+    """Cases mostly wait, but full sizes and sanitized programs need the whole machine."""
+    return 1 if {"WAGGLE_SOAK", "WAGGLE_SANITIZED"} & set(os.environ) else min(3 * len(os.sched_getaffinity(0)), 12)
 
 
 def choose(cases, options):
