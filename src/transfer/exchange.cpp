@@ -845,11 +845,15 @@ ExchangeStats Exchange::stats() const {
 Holdings Exchange::holdings() const {
   const ExchangeContext& context = impl_->context;
   std::uint64_t request_slots = 0;
-  for (const auto& [id, session] : context.sessions.all())
+  std::uint64_t upload_slots = 0;
+  for (const auto& [id, session] : context.sessions.all()) {
     request_slots += session.asked_blocks.count();
+    upload_slots += session.unsent_blocks;
+  }
   return {{"swarms", impl_->swarms.all().size()},
           {"segment_requests", impl_->segments.size()},
           {"request_slots", request_slots},
+          {"upload_slots", upload_slots},
           {"chunk_buffer_bytes", context.buffered_bytes.count()},
           {"claims", impl_->claims.want_count()},
           {"permits", impl_->claims.permit_count()},
@@ -888,8 +892,11 @@ void Exchange::check_invariants() const {
     bytes += swarm->state().assembler.downloads().bytes();
   }
   WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes.count());
-  if (impl_->swarms.all().empty() && impl_->segments.size() == 0)
-    WAGGLE_ASSERT(describe_held(holdings()).empty());
+  if (impl_->swarms.all().empty() && impl_->segments.size() == 0) {
+    Holdings held = holdings();
+    held.erase("upload_slots");  // complete blobs are served without a swarm
+    WAGGLE_ASSERT(describe_held(held).empty());
+  }
   WAGGLE_ASSERT(bytes <= impl_->config.tuning.swarm.pulls.buffer_bytes_max);
   for (const auto& [id, session] : impl_->context.sessions.all()) {
     WAGGLE_ASSERT(session.asked_blocks.count() <= limits::requests_per_peer_max);

@@ -166,7 +166,7 @@ TEST_SUITE("transfer/blob_lifecycle") {
 
   TEST_CASE("the parts of a swarm return what they took, and its file is kept for a resume") {
     SwarmRig rig;
-    const SwarmPeer& peer = rig.add_seeder(2);
+    const SwarmPeer& peer = rig.add_peer(2, {4});
     {
       ExchangeContext& context = rig.context;
       StateLayer state(context, SwarmId{2}, {rig.key.digest, "https://other:443"}, rig.now);
