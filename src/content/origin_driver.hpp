@@ -68,6 +68,8 @@ class Origin {
   [[nodiscard]] virtual bool is_denial_final() const { return false; }
   /// The error that a request would fail with before anything is sent; success if none is known.
   [[nodiscard]] virtual boost::system::error_code known_failure() const { return {}; }
+  /// True if get() may bring the bytes to a reader that has no swarm.
+  [[nodiscard]] virtual bool may_deliver() const { return !known_failure(); }
   /// True if get() from this offset goes on with a response that is already open.
   [[nodiscard]] virtual bool has_response_at(std::uint64_t /*offset*/) const { return false; }
   /// A request is likely to follow, so the origin may open a connection for it.

@@ -279,7 +279,7 @@ ContentDriver::Reader ContentDriver::open_unstored(const content::BlobRef& blob,
     return reader ? std::move(reader) : open_unshared(blob, range, cause);
   };
   if (streams_.has_room(blob.digest, *size, true)) return open(true);
-  const bool has_origin = !blob.origin->known_failure() && !detours->has_origin_failed;
+  const bool has_origin = blob.origin->may_deliver() && !detours->has_origin_failed;
   const Duration time_max = has_origin ? first_byte_ / 2 : stream_wait_max;
   return std::make_unique<DeferredReader>(
       [this, open, time_max, digest = blob.digest, size = *size](DeferredReader::Choice choose) {

@@ -118,6 +118,7 @@ class SegmentOrigin final : public content::Origin {
   [[nodiscard]] boost::system::error_code known_failure() const override {
     return MirrorError::not_found;
   }
+  [[nodiscard]] bool may_deliver() const override { return true; }
 
  private:
   SourcedVersion object_;
