@@ -546,6 +546,7 @@ paths:
       parameters:
         - { name: id, in: path, required: true, schema: { type: string } }
         - { name: wait, in: query, required: false, schema: { type: boolean }, description: wait up to 250 ms for the end }
+        - { name: watch, in: query, required: false, schema: { type: boolean }, description: "with wait, on a unix socket: cancel a mount when the calling process ends" }
       responses:
         "200":
           description: the command

@@ -31,6 +31,15 @@ namespace waggle {
   return peer.uid;
 }
 
+/// nullopt for a process outside this one's PID namespace.
+[[nodiscard]] inline std::optional<int> peer_pid_of(int socket) {
+  ucred peer{};
+  socklen_t size = sizeof(peer);
+  if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.pid <= 0)
+    return std::nullopt;
+  return peer.pid;
+}
+
 /// An ACL that admits only the owner and this user.
 [[nodiscard]] inline Bytes acl_admitting(std::uint32_t uid) {
   Bytes acl;

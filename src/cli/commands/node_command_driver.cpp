@@ -93,7 +93,7 @@ std::optional<CommandJson> poll_command(const Options& options, const std::strin
   for (Backoff backoff(command_polls);;) {
     // A waggled before 0.5.0 answers at once.
     const auto next = std::chrono::steady_clock::now() + backoff.next_delay();
-    auto reply = fetch(options, "/api/v1/commands/" + id + "?wait=true");
+    auto reply = fetch(options, "/api/v1/commands/" + id + "?wait=true&watch=true");
     if (!reply || reply->at("ended").get<bool>()) return reply;
     show(reply->at("nodes"));
     std::this_thread::sleep_until(next);

@@ -165,7 +165,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange, bool is
     co_await service_.wait_until_removable();
   if (path.starts_with("/api/v1/commands/") && api.parameter("wait") == "true" &&
       api.access != ops::ApiRequest::Access::health)
-    co_await service_.wait_for_command(std::string_view(path).substr(path.rfind('/') + 1));
+    co_await service_.wait_for_command(api, request.pid);
   ops::ApiResponse response = ops::handle_api(api, service_);
   co_await respond(&exchange, std::move(response));
 }

@@ -259,9 +259,12 @@ boost::asio::awaitable<void> AdminService::wait_until_removable() {
   return jobs_.wait_until_removable();
 }
 
-boost::asio::awaitable<bool> AdminService::wait_for_command(std::string_view id) {
+boost::asio::awaitable<bool> AdminService::wait_for_command(const ops::ApiRequest& request,
+                                                            std::optional<int> pid) {
+  const std::string_view id = request.path.substr(request.path.rfind('/') + 1);
   std::uint64_t number = 0;
   std::from_chars(id.data(), id.data() + id.size(), number, 16);
+  if (pid && request.parameter("watch") == "true") commands_.watch_caller(number, request, *pid);
   return commands_.wait_for_end(number, CommandSender::query_interval);
 }
 

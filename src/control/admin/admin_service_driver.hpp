@@ -61,8 +61,10 @@ class AdminService final : public ops::ApiSource {
   boost::asio::awaitable<void> refresh_objects(boost::asio::any_io_executor executor);
   /// See CacheJobs::wait_until_removable().
   boost::asio::awaitable<void> wait_until_removable();
-  /// Waits for its end, but only until the next progress report is due. @param id  in hex
-  boost::asio::awaitable<bool> wait_for_command(std::string_view id);
+  /// Waits for the end of the command that the path names, but only until the next progress report
+  /// is due. @param pid  of the client, if it is known
+  boost::asio::awaitable<bool> wait_for_command(const ops::ApiRequest& request,
+                                                std::optional<int> pid);
 
   /// For callers who may not see protected content.
   [[nodiscard]] ops::Redaction redaction();

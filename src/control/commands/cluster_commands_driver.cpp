@@ -102,6 +102,13 @@ std::optional<ops::CommandInfo> ClusterCommands::find(std::uint64_t id) const {
   return info_of(*started);
 }
 
+void ClusterCommands::watch_caller(std::uint64_t id, const ops::ApiRequest& request,
+                                   int pid) const {
+  const auto started = std::ranges::find(started_, id, &Started::id);
+  if (started != started_.end() && request.may_act_for(started->command.caller.user()))
+    deps_.jobs.watch_caller(started->job, pid);
+}
+
 asio::awaitable<bool> ClusterCommands::wait_for_end(std::uint64_t id, Duration patience) const {
   return ends_.until(
       [this, id] {

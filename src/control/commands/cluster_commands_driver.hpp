@@ -9,6 +9,7 @@
 #include "control/commands/round_trip.hpp"
 #include "node/names/name_records.hpp"
 #include "ops/commands.hpp"
+#include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -65,6 +66,8 @@ class ClusterCommands {
   [[nodiscard]] ops::CommandStart start_on(const NodeId& node, const ops::NodeCommand& command);
   /// Counts as a sign of life of the command's caller.
   [[nodiscard]] std::optional<ops::CommandInfo> find(std::uint64_t id) const;
+  /// See JobTable::watch_caller(). Ignores a request of another user than the command's.
+  void watch_caller(std::uint64_t id, const ops::ApiRequest& request, int pid) const;
   /// Returns when the command has ended or is unknown, or after `patience`.
   boost::asio::awaitable<bool> wait_for_end(std::uint64_t id, Duration patience) const;
 

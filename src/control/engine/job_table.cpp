@@ -17,6 +17,7 @@ std::optional<JobId> JobTable::join(TimePoint now, const ops::NodeCommand& comma
     if (command.replace || (job.progress->has_ended() && !command.as_caller)) continue;
     job.asked_at = now;
     ++job.caller_count;
+    ++job.join_count;
     return id;
   }
   return std::nullopt;
@@ -54,11 +55,20 @@ bool JobTable::leave(JobId id) {
   return job.needs_caller() && job.caller_count == 0;
 }
 
-std::vector<JobId> JobTable::abandoned(TimePoint now) const {
+void JobTable::watch_caller(JobId id, int pid) {
+  const auto job = jobs_.find(id);
+  if (job != jobs_.end() && job->second.caller_pids.size() < job->second.join_count)
+    job->second.caller_pids.insert(pid);
+}
+
+std::vector<JobId> JobTable::abandoned(TimePoint now,
+                                       const std::function<bool(int pid)>& exists) const {
   std::vector<JobId> ids;
   for (const auto& [id, job] : jobs_) {
-    if (job.needs_caller() && job.is_open() && now - job.asked_at >= caller_gap_max)
-      ids.push_back(id);
+    if (!job.needs_caller() || !job.is_open()) continue;
+    const bool have_ended =
+        job.caller_pids.size() == job.join_count && std::ranges::none_of(job.caller_pids, exists);
+    if (have_ended || now - job.asked_at >= caller_gap_max) ids.push_back(id);
   }
   return ids;
 }

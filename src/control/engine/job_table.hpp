@@ -5,9 +5,11 @@
 #include "control/engine/job_progress.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,7 +42,9 @@ class JobTable {
     std::shared_ptr<JobProgress> progress;
     TimePoint asked_at{};
     std::size_t caller_count = 1;
-    bool is_collected = false;  ///< nobody waits for its result
+    std::size_t join_count = 1;   ///< with the callers that have left
+    std::set<int> caller_pids{};  ///< see watch_caller()
+    bool is_collected = false;    ///< nobody waits for its result
     std::optional<Need> need{};
     std::uint64_t fetched_before = 0;        ///< when it was admitted
     std::map<JobId, std::string> awaited{};  ///< the jobs that it waits for, with their versions
@@ -64,8 +68,11 @@ class JobTable {
   [[nodiscard]] bool leave(JobId id);
   /// Nobody will come for the job's result.
   void discard(JobId id) { jobs_.at(id).is_collected = true; }
-  /// The open mounts whose callers have stopped asking.
-  [[nodiscard]] std::vector<JobId> abandoned(TimePoint now) const;
+  /// One caller is this process, and wants the job only for as long as it exists.
+  void watch_caller(JobId id, int pid);
+  /// The open mounts whose callers have stopped asking, or are all watched and have ended.
+  [[nodiscard]] std::vector<JobId> abandoned(TimePoint now,
+                                             const std::function<bool(int pid)>& exists) const;
 
   /// After `wait`, the job shows the progress of another job of its version, if there is one. It
   /// asks again once may_retry() is true, with what is missing then.

@@ -31,6 +31,8 @@
 #include "objects/s3/grant.hpp"
 
 #include <algorithm>
+#include <cerrno>
+#include <csignal>
 #include <utility>
 #include <variant>
 
@@ -242,6 +244,7 @@ JobStart ContentJobs::get(const ops::NodeCommand& command, std::shared_ptr<JobTa
 JobStart ContentJobs::add_job(
     const ops::NodeCommand& command, std::string caller,
     const std::function<std::shared_ptr<CacheJob>(JobId, std::shared_ptr<JobProgress>)>& make) {
+  cancel_abandoned();  // the new job may need their room
   const auto id = table_.add(steady_now(), command, std::move(caller));
   if (!id) return {nullptr, too_many_jobs, true};
   const auto progress = table_.all().at(*id).progress;
@@ -303,8 +306,13 @@ void ContentJobs::cancel_mounts_at(const std::string& directory) {
   }
 }
 
+void ContentJobs::cancel_abandoned() {
+  const auto exists = [](int pid) { return ::kill(pid, 0) == 0 || errno != ESRCH; };
+  for (const JobId id : table_.abandoned(steady_now(), exists)) cancel_unwanted(id);
+}
+
 void ContentJobs::upkeep() {
-  for (const JobId id : table_.abandoned(steady_now())) cancel_unwanted(id);
+  cancel_abandoned();
   std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
   if (core_.is_ready()) content_.lookups().announce_pause();
   const bool accepts_rm = std::ranges::count(config_.cluster.accept, "rm") > 0;

@@ -73,6 +73,7 @@ class ContentJobs {
   [[nodiscard]] std::vector<ops::WarmInfo> warm_infos() const;
   [[nodiscard]] const JobTable& table() const { return table_; }
   void polled(JobId id);
+  void watch_caller(JobId id, int pid) { table_.watch_caller(id, pid); }
   /// Stops the job, and removes the volume that it has made for a caller who has not come for it.
   /// @return why not, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> cancel(JobId id, std::string cause);
@@ -93,6 +94,7 @@ class ContentJobs {
   };
 
   boost::asio::awaitable<void> upkeep_when_synced();
+  void cancel_abandoned();
   /// Why a user may not remove or unpin the publication, or empty.
   [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
   [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);

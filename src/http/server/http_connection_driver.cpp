@@ -109,7 +109,9 @@ HttpConnection::HttpConnection(Socket socket_in, std::shared_ptr<HttpServerShare
       buffer_(shared_->config.header_bytes_max + limits::http_target_bytes_max),
       watchdog_(socket.get_executor(), [this] { expire(); }) {
   request.client = client;
-  if (!client) request.uid = peer_uid_of(socket.native_handle());
+  if (client) return;
+  request.uid = peer_uid_of(socket.native_handle());
+  request.pid = peer_pid_of(socket.native_handle());
 }
 
 asio::awaitable<void> HttpConnection::run() {

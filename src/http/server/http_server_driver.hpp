@@ -39,6 +39,7 @@ struct HttpRequest {
   bool is_tls = false;
   bool is_http_1_0 = false;
   std::optional<std::uint32_t> uid{};  ///< of the client on a unix socket, if it is known
+  std::optional<int> pid{};            ///< likewise
   /// The first header of that name, case-insensitive; empty when absent.
   [[nodiscard]] std::string_view header(std::string_view name) const;
   [[nodiscard]] bool is_head() const { return method == "HEAD"; }

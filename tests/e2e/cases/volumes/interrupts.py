@@ -5,8 +5,9 @@ import os
 import pathlib
 import random
 import signal
+import socket
 
-from harness.operations.commands import finish, start
+from harness.operations.commands import finish, run, start
 from harness.operations.job_sources import SOURCES, JobSource
 from harness.operations.trees import write_tree
 from harness.origins.image import MIB
@@ -94,3 +95,36 @@ def run_row(kind, context):
 for source_kind in SOURCES:
     case(f"each verb is stopped repeatedly on three nodes, and then all download: {source_kind}")(
         functools.update_wrapper(functools.partial(run_row, source_kind), run_row))
+
+
+@case("a mount that is killed gives its room to the next one")
+def _(context):
+    needs_mounts()
+    source = JobSource(context, "a publication")
+    source.node.change_config({"cache": {"max_bytes": "32MiB"}, "transfer": {"max_download": 8 * MIB}})
+    source.cluster.start()
+    killed, next_mount = (source.job("mount", source.add(24 * MIB)) for _ in range(2))
+    process = start(context, source.node, *killed.words())
+    wait_for(lambda: received(source.node) > 4 * MIB, 60, "the mount is under way")
+    process.kill()
+    process.wait(60)
+    run(source.node, *next_mount.words())
+    expect_delivered(source.node, next_mount)
+    expect_equal(jobs(source.node), [], "the jobs")
+
+
+@case("clients that read nothing do not hold up other objects on a node whose cache is too small")
+def _(context):
+    source = JobSource(context, "objects")
+    source.node.change_config({"cache": {"max_bytes": "10MiB"}})
+    source.cluster.start()
+    (stalled, _), wanted = source.add(40 * MIB, 1), source.job("get", source.add(24 * MIB, 1))
+    for _ in range(24):
+        client = socket.create_connection((source.node.address, 30006), timeout=60)
+        context.scratch.defer(client.close)
+        client.sendall(f"GET /{stalled.removeprefix('s3://')}0.bin HTTP/1.1\r\nHost: {source.node.address}\r\n\r\n".encode())
+    wait_for(lambda: source.node.metrics().total("waggle_swarms") >= 36, 60, "their streams fill the memory")
+    process = start(context, source.node, *wanted.words())
+    wait_for(lambda: process.poll() is not None, 45, "the download ends before a minute in the queue")
+    finish(process)
+    expect_delivered(source.node, wanted)

@@ -47,7 +47,7 @@ class JobWorld {
   }
 
   void advance() {
-    for (const JobId id : table_.abandoned(now_)) cancel(id);
+    for (const JobId id : table_.abandoned(now_, nullptr)) cancel(id);
     std::set<std::uint64_t> fetching;
     for (const auto& [id, job] : table_.all()) {
       if (job.progress->has_ended()) continue;
@@ -138,11 +138,30 @@ TEST_SUITE("control/job_table") {
     const JobId warm = table.add(now, {Verb::warm, "hf:a/b"}, "").value_or(0);
     REQUIRE(table.join(now, pod_mount(1, 0), "") == mount);
     table.polled(now + 4min, mount);
-    CHECK(table.abandoned(now + 8min).empty());
-    CHECK(table.abandoned(now + 9min) == std::vector{mount});
+    CHECK(table.abandoned(now + 8min, nullptr).empty());
+    CHECK(table.abandoned(now + 9min, nullptr) == std::vector{mount});
     CHECK_FALSE(table.leave(mount));
     CHECK(table.leave(mount));
     CHECK_FALSE(table.leave(warm));
+  }
+
+  TEST_CASE("a mount is unwanted at once when all its callers are watched and have ended") {
+    JobTable table;
+    std::set<int> processes{7, 8};
+    const auto abandoned = [&] {
+      return table.abandoned({}, [&](int pid) { return processes.contains(pid); });
+    };
+    const ops::NodeCommand command{Verb::mount, "hf:a/b"};
+    const JobId mount = table.add({}, command, "").value_or(0);
+    table.watch_caller(mount, 7);
+    table.watch_caller(table.add({}, {Verb::warm, "hf:a/b"}, "").value_or(0), 7);
+    REQUIRE(table.join({}, command, "") == mount);
+    processes.erase(7);
+    CHECK(abandoned().empty());
+    table.watch_caller(mount, 8);
+    CHECK(abandoned().empty());
+    processes.erase(8);
+    CHECK(abandoned() == std::vector{mount});
   }
 
   TEST_CASE(
