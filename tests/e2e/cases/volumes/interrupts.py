@@ -1,5 +1,6 @@
 """Ctrl-C at any moment of any verb, on several nodes at once, harms no later download and leaves nothing taken."""
 
+import contextlib
 import functools
 import os
 import pathlib
@@ -32,7 +33,10 @@ def held(node):
     counts = {labels["resource"]: value for name, labels, value in node.metrics().samples if name == "waggle_resources_held"}
     assert counts, "the node reports no resources"
     data = node.config["node"]["data_dir"]
-    paths = [os.path.realpath(link) for link in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()]
+    paths = []
+    for link in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # closed meanwhile
+            paths.append(os.readlink(link))
     counts["descriptors"] = sum(path.startswith(f"{data}/partial") or (path.startswith(data) and path.endswith("(deleted)"))
                                 for path in paths)
     return {resource: count for resource, count in counts.items() if count}
