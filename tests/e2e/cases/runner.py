@@ -14,7 +14,7 @@ from harness.runner.cases import CASES, case, expect, expect_equal
 HERE = pathlib.Path(ROOT, "tests", "e2e")
 SAMPLE_RUNNER = """
 import os, pathlib, sys, run
-from harness.cases import Skip, expect_copies
+from harness.runner.cases import Skip, expect_copies
 mark = pathlib.Path(os.environ["MARK"])
 def passes_every_second_time(_):
     if not mark.exists():
