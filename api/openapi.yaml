@@ -838,6 +838,8 @@ components:
         objects_left: { type: integer }
         bytes: { type: integer }
         bytes_left: { type: integer }
+        publications: { type: integer, description: the versions that the node had pinned }
+        publications_left: { type: integer }
         problem: { type: string, description: "why it failed, and what to do" }
     Key:
       type: object
@@ -882,6 +884,7 @@ components:
         names: { type: array, items: { type: string }, description: known tags of a manifest }
         idle_seconds: { type: number, nullable: true, description: since waggle's own copy was used; null when not since the start }
         pinned: { type: boolean, description: never evicted }
+        mounted: { type: boolean, description: "a mount holds it, which also sets pinned" }
         pinned_by: { type: array, items: { type: string }, description: "the pinned images that hold it; @digest for one whose name is not known" }
         provenance:
           type: array
@@ -977,6 +980,7 @@ components:
               complete: { type: boolean, description: "on at least one selected node, as are pinned and mounted" }
               pinned: { type: boolean }
               mounted: { type: boolean }
+              mounted_on: { type: array, items: { type: string } }
               snapshot: { type: boolean, description: "false: files that clients have fetched, without a list of all files" }
               holders: { type: array, items: { type: string }, description: "the nodes that have all of it; without a snapshot, any of it" }
               partial_holders: { type: array, items: { type: string } }

@@ -36,8 +36,11 @@ int run_ls(const Options& options) {
     for (const auto& blob : reply.at("blobs")) {
       const auto size = blob.at("size").is_null() ? 0 : blob.at("size").get<std::uint64_t>();
       const auto have = blob.value("have_bytes", std::uint64_t{0});
+      // The field `pinned` covers all that cannot be evicted.
+      const bool is_only_mounted = blob.value("mounted", false) && blob.at("pinned_by").empty();
       rows.push_back({blob.value("digest", ""), format_bytes(size),
-                      blob.value("pinned", false) ? "pinned"
+                      is_only_mounted               ? "mounted"
+                      : blob.value("pinned", false) ? "pinned"
                       : blob.value("complete", false)
                           ? "complete"
                           : fmt::format("{} %", size == 0 ? 0 : have * 100 / size),

@@ -24,6 +24,9 @@ struct Place {
 
   /// A longer text is cut and ends in its hash, so that distinct places stay distinct.
   [[nodiscard]] static Place of(Protocol protocol, std::string_view server, std::string_view name);
+  [[nodiscard]] static Place of_publication(std::string_view name) {
+    return of(Protocol::object, publication_server, name);
+  }
 
   Protocol protocol = Protocol::oci;  ///< overlaybd stands for all URLs
   std::string server{};               ///< see Origin::id()

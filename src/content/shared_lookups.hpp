@@ -2,6 +2,7 @@
 // node implements it. Everything runs on the node's one thread.
 #pragma once
 
+#include "base/text.hpp"
 #include "base/time.hpp"
 #include "content/name_service.hpp"
 #include "content/version_choice.hpp"
@@ -20,6 +21,13 @@ struct SharedAnswer {
   NamedBlob value;
   Duration valid_for{};   ///< how much longer it answers the same question
   bool is_local = false;  ///< this node had it already
+};
+
+/// What has turned out to have wrong bytes.
+enum class Refuted : std::uint8_t {
+  download,  ///< of a blob, on this node
+  ranges,    ///< the range records of a layer
+  terms,     ///< the xet terms that a node has sent before their proof
 };
 
 /// Names are those of the NameService, and only their hashes leave the node.
@@ -62,14 +70,34 @@ class SharedLookups {
   /// I/O.
   [[nodiscard]] virtual std::vector<HeldVersion> versions(std::string_view name) const = 0;
 
+  // Facts. These methods keep them among the other names, as older releases do. A node overrides
+  // them, and never evicts a fact.
   /// Notes that an origin has refused a caller, or has admitted it again.
-  /// @param is_lasting  the refusal closes content, so it is never evicted
+  /// @param is_lasting  the refusal closes content; otherwise it is only a hint
   virtual void set_refused(std::string_view name, bool refuses, bool /*is_lasting*/) {
     keep(name, {Digest(), refuses ? 1U : 0U, ""}, Reach::cluster);
   }
   [[nodiscard]] virtual bool is_refused(std::string_view name) const {
     return last(name).value_or(NamedBlob()).size > 0;
   }
+  /// @param blob  its digest and size, as far as they are known  @param time_ms  since 1970
+  virtual void refute(Refuted what, std::string_view name, NamedBlob blob, std::uint64_t time_ms) {
+    if (what == Refuted::ranges) blob.media_type = refuted_mark;
+    if (what == Refuted::terms) blob.media_type = std::to_string(time_ms);
+    keep(name, blob, what == Refuted::download ? Reach::node : Reach::cluster);
+  }
+  /// The time of the last refute(); 0 if that is not known.
+  [[nodiscard]] virtual std::optional<std::uint64_t> refuted_at(Refuted what,
+                                                                std::string_view name) {
+    const auto value = last(name);
+    if (!value || (what == Refuted::ranges && value->media_type != refuted_mark))
+      return std::nullopt;
+    unsigned long long time_ms = 0;
+    return mirror::parse_decimal(value->media_type, time_ms) ? time_ms : 0;
+  }
+
+ private:
+  static constexpr std::string_view refuted_mark = "refuted";
 };
 
 }  // namespace waggle::content

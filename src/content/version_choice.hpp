@@ -53,6 +53,13 @@ struct HeldVersion {
   return merged;
 }
 
+/// Every command says this if it takes a version that its origin has not confirmed.
+[[nodiscard]] inline std::string last_known_warning(const std::string& version,
+                                                    std::string_view origin) {
+  return version + " is the last known version, which " + std::string(origin) +
+         " has not confirmed; there may be a newer one";
+}
+
 /// What `--offline` means: the last pin whose root can be read. @param versions  newest first
 template <typename IsAvailable>
 [[nodiscard]] std::optional<HeldVersion> last_pin_of(const std::vector<HeldVersion>& versions,

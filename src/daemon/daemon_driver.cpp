@@ -22,6 +22,7 @@
 #include "node/join/discovery_driver.hpp"
 #include "node/lifecycle_driver.hpp"
 #include "node/listeners_driver.hpp"
+#include "node/names/cluster_lookups_driver.hpp"
 #include "node/object_server_driver.hpp"
 #include "node/peer_network_driver.hpp"
 #include "node/settings/core_config.hpp"
@@ -210,8 +211,8 @@ void Daemon::open_admin(ConfigLoader loader) {
   const OperatorRoutes::Deps route_deps{config_.config, *core_,     *store_,
                                         *content_,      *commands_, *network_};
   operator_routes_ = std::make_unique<OperatorRoutes>(executor, route_deps, *admin_server_);
-  const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_,         random_,
-                                           *jobs_,         *content_jobs_, *admin_};
+  const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_,     random_, *jobs_,
+                                           *content_jobs_, *commands_, *admin_};
   snapshot_routes_ = std::make_unique<SnapshotRoutes>(executor, snapshot_deps, *admin_server_);
   add_publish_route(*admin_server_, *content_jobs_);
 }
@@ -291,6 +292,7 @@ asio::awaitable<void> Daemon::upkeep() {
     jobs_->upkeep();
     content_jobs_->upkeep();
     content_->provenance().upkeep();
+    content_->lookups().upkeep();
     discovery_->upkeep();
     network_->upkeep();
   }

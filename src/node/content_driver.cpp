@@ -160,14 +160,15 @@ bool ContentDriver::still_serves(const Digest& digest) const {
 }
 
 bool ContentDriver::is_tainted(const content::BlobRef& blob) const {
-  return deps_.lookups.last(taint_name(blob.digest, "")) ||
-         deps_.lookups.last(
-             taint_name(blob.digest, deps_.gate.swarm_origin(blob, Grant::isolated, "")));
+  const auto is_refuted = [&](std::string_view origin) {
+    return deps_.lookups.refuted_at(content::Refuted::download, taint_name(blob.digest, origin));
+  };
+  return is_refuted("") || is_refuted(deps_.gate.swarm_origin(blob, Grant::isolated, ""));
 }
 
 void ContentDriver::swarm_tainted(const transfer::SwarmTainted& tainted) {
-  deps_.lookups.keep(taint_name(tainted.digest, tainted.origin), {tainted.digest, 0, {}},
-                     content::SharedLookups::Reach::node);
+  deps_.lookups.refute(content::Refuted::download, taint_name(tainted.digest, tainted.origin),
+                       {tainted.digest, 0, {}}, unix_now_ms());
   swarms_.set_tainted(tainted.swarm);
   if (layers_) layers_->refute(tainted.digest, tainted.origin);
 }
@@ -570,6 +571,7 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     }
     FetchTarget target{blob.origin, blob.size, blob.policy.protocol};
     if (layers_ && blob.policy.prefetches) {
+      layers_->watch(blob, origin_id);
       target.splice = [this, blob](const mirror::ByteRange& chunks) {
         return is_tainted(blob) ? nullptr : layers_->splice(blob, chunks);
       };

@@ -13,6 +13,7 @@
 #include "node/mirror_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
+#include "node/names/name_doubts_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 #include "node/object_server_driver.hpp"
 #include "node/objects/segments/cached_segments_driver.hpp"
@@ -196,6 +197,8 @@ void ContentPath::open_names() {
   };
   callbacks.wall_ms = wall_ms;
   names_ = std::make_unique<ClusterNames>(config_.config.cluster.name, std::move(callbacks));
+  name_doubts_ = std::make_unique<NameDoubts>(core_, *name_table_, *names_, writer_,
+                                              config_.config.node.data_dir + "/known-members");
 }
 
 Activity& ContentPath::activity() const { return activity_->activity(); }

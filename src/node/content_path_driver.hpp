@@ -57,6 +57,7 @@ class FetchDriver;
 class HubServer;
 class LocalBlobs;
 class MirrorServer;
+class NameDoubts;
 class NameTable;
 class ObjectServer;
 class PayloadDriver;
@@ -99,6 +100,7 @@ class ContentPath {
   [[nodiscard]] CachedSegments& segments() { return *segments_; }
   [[nodiscard]] ClusterLookups& lookups() { return *lookups_; }
   [[nodiscard]] NameTable& name_table() { return *name_table_; }
+  [[nodiscard]] NameDoubts& name_doubts() { return *name_doubts_; }
   [[nodiscard]] content::RecordCache& records();
   [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }
   [[nodiscard]] mirror::Registries& registries();
@@ -154,6 +156,7 @@ class ContentPath {
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;
+  std::unique_ptr<NameDoubts> name_doubts_;
   std::unique_ptr<ClusterRecords> records_;
   std::unique_ptr<mirror::SharedObjects> shared_;
   std::unique_ptr<MirrorServer> mirror_;

@@ -56,6 +56,7 @@ Json to_json(const BlobInfo& blob) {
   out["names"] = blob.names;
   out["idle_seconds"] = value_or_null(blob.idle_seconds);
   out["pinned"] = blob.pinned;
+  out["mounted"] = blob.mounted;
   out["pinned_by"] = blob.pinned_by;
   out["provenance"] = Json::array();
   for (const SupplierInfo& supplier : blob.provenance) {
@@ -223,6 +224,8 @@ Json to_json(const DrainInfo& info) {
           {"objects_left", info.objects_left},
           {"bytes", info.bytes},
           {"bytes_left", info.bytes_left},
+          {"publications", info.publications},
+          {"publications_left", info.publications_left},
           {"problem", info.problem}};
 }
 

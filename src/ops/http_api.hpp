@@ -69,6 +69,7 @@ struct BlobInfo {
   std::vector<std::string> pinned_by;  ///< images; "@digest" for one whose name is not known
   std::string name{};                  ///< what a client called it; empty if unknown
   std::vector<SupplierInfo> provenance{};
+  bool mounted = false;
 };
 struct SwarmInfo {
   std::string digest, origin;
@@ -136,6 +137,7 @@ struct DrainInfo {
   bool stays = false;
   std::uint64_t objects = 0, objects_left = 0, bytes = 0, bytes_left = 0;
   std::string problem{};
+  std::uint64_t publications = 0, publications_left = 0;  ///< pinned versions
 };
 
 /// What the node can say of its own health; `waggle doctor` adds what only it can see.

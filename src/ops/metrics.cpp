@@ -123,6 +123,8 @@ struct Metrics::Impl {
   Gauge& cloned_identities =
       gauges("cloned_identities", "Node identities that two processes used in the last 10 minutes")
           .Add({});
+  Family<Gauge>& name_records =
+      gauges("name_records", "Name records in this node's copy of the table, by kind");
   Family<Gauge>& disk_state =
       gauges("disk_state", "1 for the state of the data directory's disk, 0 for the others");
   Gauge& bypassed =
@@ -280,6 +282,8 @@ void Metrics::set_levels(const CoreLevels& levels) {
   m.members.Add({{"state", "suspect"}}).Set(static_cast<double>(levels.suspect));
   m.members.Add({{"state", "faulty"}}).Set(static_cast<double>(levels.faulty));
   m.members.Add({{"state", "left"}}).Set(static_cast<double>(levels.left));
+  for (const auto& [kind, count] : levels.name_records)
+    m.name_records.Add({{"kind", kind}}).Set(static_cast<double>(count));
   m.cloned_identities.Set(static_cast<double>(levels.cloned_identities));
   m.index_digests.Set(static_cast<double>(levels.index_digests));
   m.index_facts.Set(static_cast<double>(levels.index_facts));

@@ -78,7 +78,8 @@ DoctorReport Redaction::operator()(DoctorReport report) const {
 }
 
 DrainInfo Redaction::operator()(DrainInfo drain) const {
-  if (policy_.objects && !drain.problem.empty()) drain.problem = details_hidden;
+  if ((policy_.objects || (secrecy_of_ && drain.publications_left > 0)) && !drain.problem.empty())
+    drain.problem = details_hidden;
   return drain;
 }
 

@@ -33,6 +33,8 @@ class AntiEntropy {
 
   /// As content::ObjectTable::is_synced.
   [[nodiscard]] bool is_synced() const { return is_synced_; }
+  /// True if no comparison is running or due, as one is with each member that has returned.
+  [[nodiscard]] bool is_idle() const { return !comparison_ && queue_.empty(); }
 
  private:
   struct Partner {

@@ -81,6 +81,7 @@ class TableCore {
   // Memory reads.
   [[nodiscard]] TimePoint deadline() const;
   [[nodiscard]] bool is_synced() const { return anti_entropy_.is_synced(); }
+  [[nodiscard]] bool is_comparing() const { return !anti_entropy_.is_idle(); }
   [[nodiscard]] content::ObjectTable::Object find(std::string_view space,
                                                   std::string_view key) const;
   void scan(std::string_view space, std::string_view first_key,

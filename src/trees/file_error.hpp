@@ -10,6 +10,7 @@ namespace waggle::mirror {
 struct FileError {
   std::string message;      ///< for the user: what is wrong, where, and what to do
   bool is_corrupt = false;  ///< bytes did not match their hash; fetching them again may help
+  bool is_full = false;     ///< the disk or the user's quota
 };
 /// Read it with `*` and `->`, not with value().
 template <typename T>

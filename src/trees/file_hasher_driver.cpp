@@ -9,8 +9,6 @@
 #include "base/limits.hpp"
 
 #include <openssl/evp.h>
-#include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,15 +20,7 @@ namespace waggle::mirror {
 namespace {
 
 constexpr std::size_t file_piece_bytes = 256 * limits::KiB;
-constexpr const char* verified_attribute = "user.waggle.verified";
 constexpr const char* version_hash_prefix = "version:";
-
-bool is_version(const std::string& hash) { return hash.starts_with(version_hash_prefix); }
-
-std::string verified_mark(const TreeFile& file, const struct stat& status) {
-  return file.hash + " " + std::to_string(status.st_ino) + " " +
-         std::to_string(status.st_mtim.tv_sec) + "." + std::to_string(status.st_mtim.tv_nsec);
-}
 
 /// The state before each chunk; empty if there is no list. The list is not trusted, so its
 /// checksums do not matter. Format: docs/reference/cache-format.md.
@@ -69,8 +59,10 @@ std::string version_as_hash(const std::string& source, const std::string& versio
   return version_hash_prefix + sha256_of(as_bytes(source + "\n" + version)).hex().substr(0, 32);
 }
 
+bool is_version_hash(const std::string& hash) { return hash.starts_with(version_hash_prefix); }
+
 FileHasher::FileHasher(const TreeFile& file) : expected_(file.hub_id()) {
-  if (is_version(expected_)) return;
+  if (is_version_hash(expected_)) return;
   if (expected_.size() == 40 || expected_ != file.hash) {
     const EVP_MD* algorithm = expected_.size() == 40 ? EVP_sha1() : EVP_sha256();
     add_context(algorithm);
@@ -94,7 +86,7 @@ void FileHasher::update(ByteView bytes) {
 }
 
 bool FileHasher::matches() {
-  if (is_version(expected_)) return true;
+  if (is_version_hash(expected_)) return true;
   return std::ranges::any_of(contexts_, [this](const Context& context) {
     std::array<std::byte, EVP_MAX_MD_SIZE> hash{};
     unsigned size = 0;
@@ -128,7 +120,7 @@ Result<void> read_pieces(int descriptor, const std::function<bool()>& is_cancell
 }
 
 bool has_hash(int descriptor, const TreeFile& file, const HashOptions& options) {
-  if (is_version(file.hash)) return true;
+  if (is_version_hash(file.hash)) return true;
   const std::vector<Midstate> starts = read_chunk_starts(file, options.data_dir);
   const auto check = [&](std::size_t index) {
     return (!options.is_cancelled || !options.is_cancelled()) &&
@@ -144,34 +136,14 @@ bool has_hash(int descriptor, const TreeFile& file, const HashOptions& options) 
   return read_pieces(descriptor, options.is_cancelled, take) && hasher.matches();
 }
 
-bool has_content(int descriptor, const TreeFile& file, const HashOptions& options) {
-  struct stat status {};
-  if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
-      static_cast<std::uint64_t>(status.st_size) != file.size)
-    return false;
-  std::array<char, 256> text{};
-  static_cast<void>(::fgetxattr(descriptor, verified_attribute, text.data(), text.size() - 1));
-  const std::string_view mark = text.data();
-  const std::string wanted = verified_mark(file, status);
-  // The mark of another hash of the same kind proves that the content differs.
-  if (mark.size() == wanted.size() && mark.ends_with(wanted.substr(file.hash.size())))
-    return mark == wanted;
-  // To copy a publication's large file from the cluster is quicker than to hash it in order.
-  if (is_version(file.hash) || (file.modified_seconds && file.size >= marked_file_bytes_min))
-    return false;
-  return has_hash(descriptor, file, options);
-}
-
-void mark_verified(int descriptor, const TreeFile& file) {
-  struct stat status {};
-  if (file.size < marked_file_bytes_min && !is_version(file.hash)) return;
-  if (::fstat(descriptor, &status) != 0) return;
-  // File times are coarse. Set back, this one differs from that of an edit in the same tick.
-  if (!file.modified_seconds) status.st_mtim.tv_sec -= 2;
-  const std::array<timespec, 2> times = {status.st_atim, status.st_mtim};
-  if (::futimens(descriptor, times.data()) != 0) return;
-  const std::string mark = verified_mark(file, status);
-  static_cast<void>(::fsetxattr(descriptor, verified_attribute, mark.data(), mark.size(), 0));
+std::optional<Digest> sha256_of_file(int descriptor, const HashOptions& options) {
+  Sha256 hash;
+  const auto take = [&hash](ByteView piece) {
+    hash.update(piece);
+    return true;
+  };
+  if (!read_pieces(descriptor, options.is_cancelled, take)) return std::nullopt;
+  return hash.finish();
 }
 
 }  // namespace waggle::mirror

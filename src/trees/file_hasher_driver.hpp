@@ -19,6 +19,7 @@ namespace waggle::mirror {
 /// bytes of such a file are not hashed; it is recognized only by the mark of mark_verified().
 /// @param source  names the file everywhere, since two files may have the same version
 [[nodiscard]] std::string version_as_hash(const std::string& source, const std::string& version);
+[[nodiscard]] bool is_version_hash(const std::string& hash);
 
 class FileHasher {
  public:
@@ -56,12 +57,7 @@ struct HashOptions {
 
 /// Reads all of the file. False also if it cannot be read. @pre it has the right size
 [[nodiscard]] bool has_hash(int descriptor, const TreeFile& file, const HashOptions& options);
-/// True for a regular file with the right content. It is not read if it is unchanged since
-/// mark_verified().
-[[nodiscard]] bool has_content(int descriptor, const TreeFile& file, const HashOptions& options);
-
-/// Notes hash and modification time in an extended attribute, where the file system has those.
-/// @pre the file is verified and synced
-void mark_verified(int descriptor, const TreeFile& file);
+/// nullopt if it cannot be read to its end.
+[[nodiscard]] std::optional<Digest> sha256_of_file(int descriptor, const HashOptions& options);
 
 }  // namespace waggle::mirror

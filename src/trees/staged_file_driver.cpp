@@ -1,6 +1,7 @@
 // A file that continues an earlier run is hashed at its end, when waggled may have its midstates.
 #include "trees/staged_file_driver.hpp"
 
+#include "trees/file_marks_driver.hpp"
 #include "trees/file_names.hpp"
 #include "trees/tree_rights_driver.hpp"
 

@@ -21,6 +21,7 @@ struct TreeFrame {
     begin,     ///< the blob with the index `number` begins, or begins again
     data,      ///< that blob's next bytes
     end,       ///< the job's result as JSON
+    guard,     ///< a TreeGuard, before the manifest that it applies to
   };
 
   Kind kind = Kind::keep_alive;

@@ -57,7 +57,8 @@ FileError file_error(const std::string& action, const std::string& path, int num
   if (number == ENOTDIR || number == ELOOP)
     why = "a file or symbolic link is where a directory must be; move it away";
   if (number == EOPNOTSUPP) why += "; a private copy needs a file system with POSIX ACLs";
-  return {"cannot " + action + " " + quote_name(path) + ": " + why};
+  return {"cannot " + action + " " + quote_name(path) + ": " + why, false,
+          number == ENOSPC || number == EDQUOT};
 }
 
 Descriptor open_directory_of(int root, const std::string& path, const TreeRights* creates) {

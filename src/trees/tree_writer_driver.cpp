@@ -132,7 +132,14 @@ FileResult<TreeWriter> TreeWriter::open_unchecked(const std::string& root,
   if (!directory.parent_.is_open()) return file_error("create", directory.shown_);
   if (const auto locked = directory.lock_staging(); !locked) return locked.error();
   directory.leftovers_ = std::make_unique<Leftovers>(directory.staging_.get());
+  directory.copies_ = std::make_unique<LocalCopies>(directory.target_.get());
   return directory;
+}
+
+bool TreeWriter::may_be_in_use(const std::string& target) {
+  std::error_code error;
+  const auto path = (std::filesystem::absolute(target, error) / "..").lexically_normal();
+  return std::filesystem::exists(path, error);
 }
 
 TreeWriter::~TreeWriter() {
@@ -234,17 +241,58 @@ FileResult<Descriptor> TreeWriter::open_parent(const TreeFile& file) const {
                    (S_ISDIR(status.st_mode) ? "directory" : "file")};
 }
 
+bool TreeWriter::has_content(int descriptor, const TreeFile& file, bool is_staged) const {
+  struct stat status {};
+  if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
+      static_cast<std::uint64_t>(status.st_size) != file.size)
+    return false;
+  const Marked mark = mark_of(descriptor, file);
+  if (mark == Marked::sealed || mark == Marked::other) return mark == Marked::sealed;
+  // Nobody else writes to a staged file. A version has no hash, and 0.5.0 has made no seals.
+  if (mark == Marked::unsealed && (is_staged || is_version_hash(file.hash))) return true;
+  // To copy a publication's large file from the cluster is quicker than to hash it in order.
+  const bool fetches_anew = mark == Marked::unknown && gets_mark(file) && file.modified_seconds &&
+                            !guard_.may_be_last_copy;
+  return !is_version_hash(file.hash) && !fetches_anew &&
+         has_hash(descriptor, file, options_.hashing);
+}
+
+FileResult<void> TreeWriter::check_guard(int directory, const TreeFile& entry) const {
+  if (guard_.rule == TreeGuard::Rule::keeps_nothing) return {};
+  const std::string name = last_segment(entry.path);
+  std::error_code error;
+  const std::string target =
+      std::filesystem::read_symlink(descriptor_path(directory) + "/" + name, error);
+  std::optional<Digest> content = TreeGuard::content_of_link(target);
+  if (error) {
+    struct stat status {};
+    if (::fstatat(directory, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(status.st_mode))
+      return {};
+    const Descriptor existing(::openat(directory, name.c_str(), existing_file_flags));
+    content = sha256_of_file(existing.get(), options_.hashing);
+  }
+  if (content && !guard_.keeps(*content)) return {};
+  return FileError{"no live node has the newest version, and " +
+                   quote_name(shown_ + "/" + entry.path) +
+                   " may be its last copy, so nothing was changed; start the node that published "
+                   "it, or name an older version as NAME@VERSION"};
+}
+
 bool TreeWriter::keep_existing(int existing, const TreeFile& file) const {
-  if (!file.modified_seconds) return has_content(existing, file, options_.hashing);
   // A change of a hard link's rights or time would show in another tree.
   struct stat status {};
-  if (::fstat(existing, &status) != 0 || status.st_nlink > 1 || status.st_uid != ::geteuid() ||
-      (status.st_mode & ALLPERMS) != options_.rights.mode_of(allowed_mode(file)) ||
-      !has_content(existing, file, options_.hashing) ||
-      !options_.rights.apply(existing, allowed_mode(file)))
+  if (::fstat(existing, &status) != 0 ||
+      (file.modified_seconds &&
+       (status.st_nlink > 1 || status.st_uid != ::geteuid() ||
+        (status.st_mode & ALLPERMS) != options_.rights.mode_of(allowed_mode(file)))) ||
+      !has_content(existing, file, false) ||
+      (file.modified_seconds && !options_.rights.apply(existing, allowed_mode(file))))
     return false;
-  if (status.st_mtime != static_cast<time_t>(*file.modified_seconds))
+  if (file.modified_seconds && (status.st_mtime != static_cast<time_t>(*file.modified_seconds) ||
+                                (gets_mark(file) && mark_of(existing, file) == Marked::unknown)))
     StagedFile::stamp(existing, file);
+  if (mark_of(existing, file) == Marked::unsealed) seals_->add(existing);
   return true;
 }
 
@@ -253,9 +301,10 @@ FileResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
   if (!directory) return directory.error();
   const std::string key = staged_key(file);
   leftovers_->claim(key);
+  Descriptor existing;
   if (directory->is_open()) {
     const int flags = existing_file_flags & ~(options_.keeps_right_links ? O_NOFOLLOW : 0);
-    const Descriptor existing(::openat(directory->get(), last_segment(file.path).c_str(), flags));
+    existing.reset(::openat(directory->get(), last_segment(file.path).c_str(), flags));
     if (keep_existing(existing.get(), file)) {
       ::unlinkat(staging_.get(), key.c_str(), 0);
       return State::present;
@@ -263,9 +312,14 @@ FileResult<TreeWriter::State> TreeWriter::has(const TreeFile& file) const {
     // Found only during the renames, this would leave a mix of two versions.
     if (::faccessat(directory->get(), ".", W_OK, 0) != 0)
       return file_error("write", shown_ + "/" + file.path);
+    if (const auto checked = check_guard(directory->get(), file); !checked) return checked.error();
   }
   const Descriptor staged(::openat(staging_.get(), key.c_str(), existing_file_flags));
-  return has_content(staged.get(), file, options_.hashing) ? State::present : State::missing;
+  if (has_content(staged.get(), file, true)) return State::present;
+  // The file in its place may differ only in its rights.
+  if (!guard_.may_be_last_copy || !has_content(existing.get(), file, false))
+    existing = copies_->find(file, options_.hashing);
+  return existing.is_open() && stage_from(existing.get(), file) ? State::present : State::missing;
 }
 
 FileResult<StagedFile> TreeWriter::begin(const TreeFile& file) const {
@@ -303,10 +357,14 @@ FileResult<TreeWriter::Method> TreeWriter::copy(const TreeFile& file, int source
 FileResult<void> TreeWriter::duplicate(const TreeFile& finished, const TreeFile& file) const {
   const Descriptor source(
       ::openat(staging_.get(), staged_key(finished).c_str(), existing_file_flags));
+  return stage_from(source.get(), file);
+}
+
+FileResult<void> TreeWriter::stage_from(int source, const TreeFile& file) const {
   auto staged = begin(file);
   if (!staged) return staged.error();
   FileResult<void> written = staged->restart(StagedFile::Check::never);
-  if (written) written = staged->append(source.get(), 0, file.size);
+  if (written) written = staged->append(source, 0, file.size);
   return written ? staged->finish() : written;
 }
 
@@ -318,7 +376,9 @@ FileResult<void> TreeWriter::add_entry(const TreeFile& entry) const {
     auto staged = begin(entry);
     return staged ? staged->finish() : staged.error();
   }
-  if (const auto parent = open_parent(entry); !parent) return parent.error();
+  const auto parent = open_parent(entry);
+  if (!parent) return parent.error();
+  if (const auto checked = check_guard(parent->get(), entry); !checked) return checked;
   if (entry.kind == TreeFile::Kind::directory) return {};
   const std::string key = staged_key(entry);
   leftovers_->claim(key);
@@ -398,10 +458,12 @@ FileResult<void> TreeWriter::move_files(std::span<const TreeFile> files, int roo
     const std::string key = staged_key(file);
     const int error =
         inherits_others ? EXDEV : move_entry(staging_.get(), key, directory.get(), name);
-    if (error == 0 || (!has_entry(staging_.get(), key) && has_entry(directory.get(), name)))
-      continue;
-    if (error != EXDEV) return file_error("write", shown, error);
-    if (auto made = recreate(file, directory.get()); !made) return made;
+    if (error != 0 && !has_entry(staging_.get(), key) && has_entry(directory.get(), name)) continue;
+    if (error != 0 && error != EXDEV) return file_error("write", shown, error);
+    if (auto made = error == 0 ? FileResult<void>() : recreate(file, directory.get()); !made)
+      return made;
+    if (gets_mark(file))
+      seals_->add(Descriptor(::openat(directory.get(), name.c_str(), existing_file_flags)).get());
   }
   return {};
 }
@@ -427,7 +489,21 @@ FileResult<void> TreeWriter::publish(std::span<const TreeFile> files) {
   }
   remove_staged(staging_parent(), staging_name().c_str());
   staging_.reset();
+  seals_->wait();
   return {};
+}
+
+std::string TreeWriter::give_up(const FileError& cause) {
+  std::error_code error;
+  if (!staging_.is_open() || std::filesystem::is_empty(descriptor_path(staging_.get()), error))
+    return cause.is_full ? "free some space, or name another directory" : "";
+  const std::string shown = quote_name(staging_path());
+  if (!cause.is_full) return "the next run resumes from " + shown;
+  remove_staged(staging_parent(), staging_name().c_str());
+  staging_.reset();
+  return "deleted " + shown +
+         ", which had filled the disk; free some space, or name another "
+         "directory";
 }
 
 }  // namespace waggle::mirror

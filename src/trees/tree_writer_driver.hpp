@@ -10,8 +10,11 @@
 #include "base/bytes.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "trees/file_error.hpp"
+#include "trees/file_marks_driver.hpp"
 #include "trees/leftovers_driver.hpp"
+#include "trees/local_copies_driver.hpp"
 #include "trees/staged_file_driver.hpp"
+#include "trees/tree_guard.hpp"
 #include "trees/tree_rights_driver.hpp"
 
 #include <cstdint>
@@ -52,6 +55,9 @@ class TreeWriter {
   [[nodiscard]] static FileResult<TreeWriter> open_below(const std::string& root,
                                                          const std::string& relative,
                                                          TreeOptions options = {});
+  /// False if the target's parent does not exist, so that no writer has it, and opening it would
+  /// create directories.
+  [[nodiscard]] static bool may_be_in_use(const std::string& target);
   TreeWriter(TreeWriter&&) noexcept = default;
   TreeWriter& operator=(TreeWriter&&) noexcept = default;
   /// Removes the staging directory if it is empty.
@@ -62,12 +68,16 @@ class TreeWriter {
 
   /// Replaces those of the options, before the first entry.
   void set_rights(const TreeRights& rights) { options_.rights = rights; }
+  void set_hashing(HashOptions hashing) { options_.hashing = std::move(hashing); }
+  /// The same. An entry that would replace what the guard keeps then fails.
+  void set_guard(TreeGuard guard) { guard_ = std::move(guard); }
   /// Stages directories, links and empty files. Call it before the other files. A directory that is
   /// listed here takes the place of a file or link.
   /// @return a warning if an existing directory keeps the tree's readers out, or empty
   [[nodiscard]] FileResult<std::string> add_entries(std::span<const TreeFile> entries);
-  /// Whether an earlier run staged the file or the target has it. Reads the file, unless it is
-  /// large and unchanged since it was verified. Fails if something else is in the file's way.
+  /// Whether an earlier run staged the file or the target has it, maybe under another name. Reads
+  /// the file, unless it is large and unchanged since it was verified. Fails if something else is
+  /// in the file's way.
   [[nodiscard]] FileResult<State> has(const TreeFile& file) const;
   /// Continues after the bytes that an earlier run left.
   [[nodiscard]] FileResult<StagedFile> begin(const TreeFile& file) const;
@@ -78,6 +88,9 @@ class TreeWriter {
   /// Moves the files into the target and removes the staging directory. Other files in the target
   /// stay. @pre each was present or is staged, and directories precede their entries
   [[nodiscard]] FileResult<void> publish(std::span<const TreeFile> files);
+  /// Ends a run that has failed. What is staged stays for the next run, unless it has filled the
+  /// disk. @return a sentence that says which, or empty
+  [[nodiscard]] std::string give_up(const FileError& cause);
 
  private:
   TreeWriter() = default;
@@ -94,6 +107,12 @@ class TreeWriter {
   [[nodiscard]] std::string staged_key(const TreeFile& file) const;
   /// Fails if something is in the entry's way. The result is not open if the directory is missing.
   [[nodiscard]] FileResult<Descriptor> open_parent(const TreeFile& file) const;
+  /// True for a regular file with the right content.
+  [[nodiscard]] bool has_content(int descriptor, const TreeFile& file, bool is_staged) const;
+  /// Fails if the guard keeps what the directory has in the entry's place.
+  [[nodiscard]] FileResult<void> check_guard(int directory, const TreeFile& entry) const;
+  /// Stages a file from one whose content is known to be right.
+  [[nodiscard]] FileResult<void> stage_from(int source, const TreeFile& file) const;
   /// True if the target's file will do. It then gets the time that a new one would have.
   [[nodiscard]] bool keep_existing(int existing, const TreeFile& file) const;
   [[nodiscard]] FileResult<void> add_entry(const TreeFile& entry) const;
@@ -108,6 +127,9 @@ class TreeWriter {
   Descriptor target_;  ///< not open if the target does not exist
   Descriptor staging_;
   std::unique_ptr<Leftovers> leftovers_;
+  std::unique_ptr<LocalCopies> copies_;
+  std::unique_ptr<Seals> seals_ = std::make_unique<Seals>();
+  TreeGuard guard_;
   bool lists_directories_ = false;
 };
 

@@ -125,8 +125,8 @@ CLI::Option* add_size(CLI::App& verb, const char* name, std::uint64_t& bytes, co
 }
 
 CLI::Option* add_duration(CLI::App& verb, const char* name, double& seconds, const char* help) {
-  const std::map<std::string, double> units = {
-      {"ms", 0.001}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
+  const std::map<std::string, double> units = {{"ms", 0.001}, {"s", 1},     {"m", 60},
+                                               {"h", 3600},   {"d", 86400}, {"w", 604800}};
   return verb.add_option(name, seconds, help)
       ->type_name("DURATION")
       ->transform(unit_reader(CLI::AsNumberWithUnit(units), "a duration such as 500ms, 10s or 2m"))

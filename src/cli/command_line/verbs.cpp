@@ -164,8 +164,9 @@ void add_members(CLI::App& app, const Options& options, int& code) {
 
 /// `waggle mount` and `waggle umount`.
 void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& command, int& code) {
-  auto* mount = app.add_subcommand(
-      "mount", "show a model, an artifact or objects as a read-only directory, or list the mounts");
+  auto* mount = app.add_subcommand("mount",
+                                   "show a model, an artifact, objects or a waggle:// publication "
+                                   "as a read-only directory, or list the mounts");
   auto* name =
       mount
           ->add_option(
@@ -204,15 +205,17 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
         [&options, &cache, &code, name] { code = run_node_command(options, name, cache); });
     return verb;
   };
-  add(waggle::Verb::rm, "delete the cached copies of a blob, an image, a model or objects")
-      ->add_option("WHAT", cache.what, "sha256:..., or a name as for `waggle warm`")
+  add(waggle::Verb::rm, "delete cached content, or destroy the copies of a waggle:// publication")
+      ->add_option("WHAT", cache.what,
+                   "sha256:..., waggle://NAME[@VERSION], or another name as for `waggle warm`")
       ->required();
   app.add_subcommand("gc", "delete abandoned downloads, and blobs that containerd also has")
       ->callback([&] { code = run_gc(options); });
   auto* verify = app.add_subcommand("verify", "check the cached blobs and delete corrupt ones");
   verify->add_option("DIGEST", cache.what, "the blob to check, as sha256:... (default: all)");
   verify->callback([&] { code = run_verify(options, cache.what); });
-  auto* warm = add(waggle::Verb::warm, "prefetch an image, a model or objects into the cache");
+  auto* warm =
+      add(waggle::Verb::warm, "prefetch an image, a model, objects or a waggle:// publication");
   warm->add_option("WHAT", cache.what,
                    "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX, "
                    "waggle://NAME or a URL")
@@ -510,12 +513,15 @@ int run(int argc, char** argv) {
                                                                  : run_ls(options);
   });
   auto* who_has = app.add_subcommand(
-      "who-has", "list the nodes that hold a blob, an image, a model or objects");
-  who_has->add_option("WHAT", digest, "sha256:..., or a name as for `waggle warm`")->required();
+      "who-has", "list the nodes that hold a blob, an image, a model, objects or a publication");
+  who_has
+      ->add_option("WHAT", digest,
+                   "sha256:..., waggle://NAME[@VERSION], or another name as for `waggle warm`")
+      ->required();
   who_has->callback([&] { code = run_who_has(options, digest); });
   bool stays = false;
   auto* drain = app.add_subcommand(
-      "drain", "hand this node's replicas over, then make waggled leave the cluster and stop");
+      "drain", "hand this node's replicas and pinned publications over, then stop waggled");
   drain->add_flag("--stay", stays, "keep waggled running, without replicas until it restarts");
   drain->callback([&] { code = run_drain(options, stays); });
   bool force = false;

@@ -63,9 +63,11 @@ void print_cluster(const ViewJson& reply) {
 std::string content_state_text(const ViewJson& row) {
   std::string state = row.value("snapshot", true) ? "complete" : "files";
   const auto bytes = row.value("bytes", 0.0);
-  if (row.value("snapshot", true) && !row.value("complete", false))
-    state = fmt::format(
-        "{} %", bytes > 0 ? static_cast<int>(100 * row.value("have_bytes", 0.0) / bytes) : 0);
+  const double have = row.value("have_bytes", 0.0);
+  const std::string share =
+      fmt::format("{} %", bytes > 0 ? static_cast<int>(100 * have / bytes) : 0);
+  if (row.value("snapshot", true) && !row.value("complete", false)) state = share;
+  if (!row.value("snapshot", true) && have < bytes) state += ", " + share;
   return state + (row.value("pinned", false) ? ", pinned" : "") +
          (row.value("mounted", false) ? ", mounted" : "") +
          (row.value("newest", false) ? ", newest" : "");

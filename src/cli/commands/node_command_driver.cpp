@@ -10,6 +10,7 @@
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
+#include "cli/table.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
@@ -130,10 +131,34 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
 }
 
 std::string job_outcome_text(Verb verb, const NodeCommandOptions& command) {
+  if (verb == Verb::rm && mirror::PublicationName::is_meant(command.what))
+    return "deleted on this node; the publication ends with its last copy";
   if (verb != Verb::warm) return verb == Verb::rm ? "freed" : "unpinned";
+  // Its files only pass through the cache.
+  if (!command.to.empty() && !command.pin && command.mount.empty())
+    return "written to " + command.to;
   return std::string(command.pin ? "cached and pinned" : "cached") +
          (command.to.empty() ? "" : ", and written to " + command.to) +
          (command.mount.empty() ? "" : ", and mounted on " + command.mount);
+}
+
+/// A node refuses `rm` of what it has mounted, but by then the others would have deleted their
+/// copies. True after the user was told.
+bool is_mounted_somewhere(const Options& options, const std::string& name,
+                          const NodeCommandOptions& command) {
+  const auto reply = api_object(call_api(options.api, "GET", names_target(name, command)));
+  for (const CommandJson& row : reply ? reply->at("content") : CommandJson::array()) {
+    if (!row.value("mounted", false)) continue;
+    const std::string problem =
+        fmt::format("{}@{} is mounted on {}, so nothing was removed; run `waggle umount` first",
+                    row.value("name", ""), short_version(row.value("version", "")),
+                    format_strings(row.value("mounted_on", row.at("holders"))));
+    if (options.json)
+      print_json({{"ended", true}, {"succeeded", false}, {"nodes", CommandJson::array()}});
+    print_error(problem);
+    return true;
+  }
+  return false;
 }
 
 /// Prints what the same verb prints on the routes for an image or a digest.
@@ -317,7 +342,9 @@ int run_node_command(const Options& options, Verb verb, const NodeCommandOptions
   if (is_local) return run_job_here(options, verb, command);
   const auto subject = removes_blob ? resolve_digest(options, command.what)
                                     : resolve_subject(options, verb, command.what);
-  if (!subject) return exit_failed;
+  if (!subject || (verb == Verb::rm && mirror::PublicationName::is_meant(*subject) &&
+                   is_mounted_somewhere(options, *subject, command)))
+    return exit_failed;
   return run_on_nodes(options, command_target(verb, *subject, command), format_outcome);
 }
 

@@ -81,8 +81,8 @@ class DownloadQueue {
   void fail(const Download& download, const mirror::FileError& error) {
     if (has_failed_.exchange(true)) return;
     const bool is_named = error.message.find(download.name + "'") != std::string::npos;
-    failure_ = {is_named ? error.message
-                         : mirror::quote_name(download.name) + ": " + error.message};
+    failure_ = {is_named ? error.message : mirror::quote_name(download.name) + ": " + error.message,
+                false, error.is_full};
   }
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
@@ -204,30 +204,30 @@ FileResult<TreeWriter> open_tree(const std::string& directory, mirror::TreeOptio
   return TreeWriter::open(directory, std::move(options));
 }
 
-FileResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
-                              mirror::TreeOptions options, const DownloadSettings& settings,
-                              Progress& progress) {
+FileResult<void> download_all(std::vector<Download>& downloads, TreeWriter& writer,
+                              const DownloadSettings& settings, Progress& progress) {
   DownloadQueue queue(downloads, settings.open_bytes_max);
-  options.hashing = {settings.data_dir, [&queue] { return queue.has_failed(); }};
-  auto snapshot = open_tree(directory, std::move(options), progress);
-  if (!snapshot) return snapshot.error();
-
+  writer.set_hashing({settings.data_dir, [&queue] { return queue.has_failed(); }});
   std::uint64_t total_bytes = 0;
   for (const Download& download : downloads) total_bytes += download.file.size;
   progress.set_totals(total_bytes, downloads.size());
   std::vector<std::future<void>> workers;
   while (workers.size() < std::min<std::size_t>(settings.jobs, downloads.size())) {
-    workers.push_back(std::async(
-        std::launch::async, [&] { DownloadWorker(queue, *snapshot, settings, progress).run(); }));
+    workers.push_back(std::async(std::launch::async,
+                                 [&] { DownloadWorker(queue, writer, settings, progress).run(); }));
   }
   for (std::future<void>& worker : workers) worker.get();
   std::vector<mirror::TreeFile> files;
   files.reserve(downloads.size());
   for (const Download& download : downloads) files.push_back(download.file);
-  if (!queue.has_failed()) return snapshot->publish(files);
-  if (progress.fetched_bytes() == 0) return queue.failure();
-  return mirror::FileError{queue.failure().message + "\n  the next run resumes from " +
-                           mirror::quote_name(snapshot->staging_path())};
+  const FileResult<void> done = queue.has_failed() ? queue.failure() : writer.publish(files);
+  writer.set_hashing({});
+  return done ? done : give_up(writer, done.error());
+}
+
+mirror::FileError give_up(TreeWriter& writer, const mirror::FileError& cause) {
+  const std::string rest = writer.give_up(cause);
+  return {cause.message + (rest.empty() ? "" : "\n  " + rest)};
 }
 
 std::filesystem::path file_destination(const std::string& output, const std::string& name) {
@@ -248,7 +248,9 @@ FileResult<void> download_file(Download& download, const std::filesystem::path& 
   std::vector<Download> downloads{download};
   mirror::TreeOptions staging;
   staging.staging_name += "-" + sha256_of(as_bytes(download.name)).hex().substr(0, 16);
-  auto done = download_all(downloads, path.parent_path(), staging, settings, progress);
+  auto writer = open_tree(path.parent_path(), staging, progress);
+  if (!writer) return writer.error();
+  auto done = download_all(downloads, *writer, settings, progress);
   download = downloads.front();
   return done;
 }

@@ -48,11 +48,12 @@ struct DownloadSettings {
 [[nodiscard]] mirror::FileResult<mirror::TreeWriter> open_tree(const std::string& directory,
                                                                mirror::TreeOptions options,
                                                                Progress& progress);
+/// The cause, and what has become of the staged files.
+[[nodiscard]] mirror::FileError give_up(mirror::TreeWriter& writer, const mirror::FileError& cause);
 /// Stages and publishes all files, and sets the source of each. The first failure stops the others;
-/// what they have is kept for the next run.
+/// see TreeWriter::give_up() for what they have.
 [[nodiscard]] mirror::FileResult<void> download_all(std::vector<Download>& downloads,
-                                                    const std::string& directory,
-                                                    mirror::TreeOptions options,
+                                                    mirror::TreeWriter& writer,
                                                     const DownloadSettings& settings,
                                                     Progress& progress);
 

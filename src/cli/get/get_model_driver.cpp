@@ -5,6 +5,7 @@
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "content/version_choice.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
 #include "trees/file_error.hpp"
@@ -33,6 +34,10 @@ class ModelGetter {
         client_(settings.access, progress_) {}
 
   FileResult<void> run() {
+    // First, so that a command which has waited for another one does not undo its newer commit.
+    if (!get_.output.empty() && mirror::TreeWriter::may_be_in_use(get_.output)) {
+      if (auto opened = open(get_.output, {}); !opened) return opened;
+    }
     FileResult<void> done = resolve();
     if (done) done = list();
     if (done) done = find_hidden_hashes();
@@ -42,6 +47,7 @@ class ModelGetter {
   }
 
   void print(bool as_json) const {
+    if (!warning_.empty()) print_error("warning: " + warning_);
     std::uint64_t size = 0;
     auto files = nlohmann::ordered_json::array();
     for (const TreeFile& file : files_) {
@@ -52,12 +58,13 @@ class ModelGetter {
                        {"source", to_text(sources_.at(stored_path(file)))}});
     }
     if (as_json) {
-      const nlohmann::ordered_json result = {{"model", model_.to_string()},
-                                             {"commit", commit_},
-                                             {"path", path_},
-                                             {"size", size},
-                                             {"fetched_bytes", progress_.fetched_bytes()},
-                                             {"files", files}};
+      nlohmann::ordered_json result = {{"model", model_.to_string()},
+                                       {"commit", commit_},
+                                       {"path", path_},
+                                       {"size", size},
+                                       {"fetched_bytes", progress_.fetched_bytes()},
+                                       {"files", files}};
+      if (!warning_.empty()) result["warning"] = warning_;
       print_json(result);
       return;
     }
@@ -72,11 +79,15 @@ class ModelGetter {
   FileResult<void> resolve() {
     commit_ = model_.revision;
     if (mirror::is_commit(commit_)) return {};
-    const auto info = client_.document(model_.info_route().target());
+    MirrorRequest request{"GET", model_.info_route().target()};
+    request.headers.emplace_back(mirror::command_header, "true");
+    const auto info = client_.call(request);
     if (!info) return info.error();
     const auto commit = mirror::parse_model_commit(info->body);
     if (!commit) return commit.error();
     commit_ = *commit;
+    if (info->head.header(mirror::last_known_header) == "true")
+      warning_ = content::last_known_warning(model_.repository + "@" + commit_, "the Hub");
     return {};
   }
 
@@ -129,17 +140,25 @@ class ModelGetter {
     return get_.output.empty() ? file.hub_id() : file.path;
   }
 
+  FileResult<void> open(const std::string& directory, mirror::TreeOptions options) {
+    if (writer_) return {};
+    auto opened = open_tree(directory, std::move(options), progress_);
+    if (!opened) return opened.error();
+    writer_.emplace(std::move(*opened));
+    return {};
+  }
+
   FileResult<void> download_into(const std::string& directory) {
+    // huggingface_hub 2 links blobs to a store that its repositories share.
+    if (auto opened = open(directory, {.keeps_right_links = get_.output.empty()}); !opened)
+      return opened;
     std::vector<Download> downloads;
     for (const TreeFile& file : files_) {
       if (sources_.emplace(stored_path(file), FileSource::mirror).second)
         downloads.push_back(
             {{stored_path(file), file.size, file.hash}, file.path, target_of(file)});
     }
-    mirror::TreeOptions options;
-    // huggingface_hub 2 links blobs to a store that its repositories share.
-    options.keeps_right_links = get_.output.empty();
-    auto done = download_all(downloads, directory, options, settings_, progress_);
+    auto done = download_all(downloads, *writer_, settings_, progress_);
     for (const Download& download : downloads) sources_[download.file.path] = download.source;
     return done;
   }
@@ -162,7 +181,9 @@ class ModelGetter {
   DownloadSettings settings_;
   Progress& progress_;
   MirrorClient client_;
+  std::optional<mirror::TreeWriter> writer_;
   std::string commit_;
+  std::string warning_;
   std::vector<TreeFile> files_;
   std::map<std::string, FileSource> sources_;  ///< by stored_path
   std::string path_;                           ///< of the result

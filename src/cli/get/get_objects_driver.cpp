@@ -130,7 +130,9 @@ class ObjectGetter {
       return mirror::FileError{"no directory name can be taken from it; give one with -o"};
     path_ = std::filesystem::absolute(directory);
     settings_.access = client_.access();
-    return download_all(downloads_, directory, {}, settings_, progress_);
+    auto writer = open_tree(directory, {}, progress_);
+    if (!writer) return writer.error();
+    return download_all(downloads_, *writer, settings_, progress_);
   }
 
   /// The last segment of the prefix, or the bucket.

@@ -1,4 +1,5 @@
-// waggle drain: starts the hand-over of the node's replicas, and follows it to its end.
+// waggle drain: starts the hand-over of the node's publications and replicas, and follows it to its
+// end.
 #include "base/user_text.hpp"
 #include "cli/objects/object_verbs.hpp"
 #include "cli/terminal/progress_driver.hpp"
@@ -8,6 +9,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 namespace waggle::cli {
 namespace {
@@ -20,18 +22,23 @@ std::uint64_t drain_figure(const nlohmann::ordered_json& reply, const char* name
 
 std::string drained_amount(const nlohmann::ordered_json& reply) {
   const std::uint64_t count = drain_figure(reply, "objects");
-  return fmt::format("{} object{}, {}", count, count == 1 ? "" : "s",
-                     format_bytes(drain_figure(reply, "bytes")));
+  const std::uint64_t versions = drain_figure(reply, "publications");
+  std::string text;
+  if (versions > 0) text = fmt::format("{} pinned version{}", versions, versions == 1 ? "" : "s");
+  if (count == 0) return text;
+  return text + fmt::format("{}{} object{}, {}", text.empty() ? "" : " and ", count,
+                            count == 1 ? "" : "s", format_bytes(drain_figure(reply, "bytes")));
 }
 
 /// The last reply, or nullopt if waggled stops answering.
 std::optional<nlohmann::ordered_json> follow_handover(const Options& options,
                                                       std::optional<nlohmann::ordered_json> reply) {
-  if (const std::uint64_t count = drain_figure(*reply, "objects_left"); count > 0 && !options.json)
-    fmt::print(stderr, "handing over {}; this goes on until it ends or waggled stops\n",
-               drained_amount(*reply));
-  Progress progress(options, "handing replicas over");
-  while (reply && reply->value("state", "") == "running") {
+  Progress progress(options, "handing over");
+  for (bool has_told = options.json; reply && reply->value("state", "") == "running";) {
+    if (drain_figure(*reply, "objects_left") + drain_figure(*reply, "publications_left") > 0 &&
+        !std::exchange(has_told, true))
+      progress.say("handing over " + drained_amount(*reply) +
+                   "; this goes on until it ends or waggled stops");
     const std::uint64_t objects = drain_figure(*reply, "objects");
     const std::uint64_t bytes = drain_figure(*reply, "bytes");
     progress.set_totals(bytes, objects, "objects");
@@ -77,8 +84,8 @@ int run_drain(const Options& options, bool stays) {
   }
   if (!options.json) {
     fmt::print(stderr, "{}; this node may be removed\n",
-               drain_figure(*reply, "objects") == 0 ? "no replicas to hand over"
-                                                    : "handed over " + drained_amount(*reply));
+               drained_amount(*reply).empty() ? "no replicas to hand over"
+                                              : "handed over " + drained_amount(*reply));
   }
   return exit_ok;
 }

@@ -2,12 +2,14 @@
 // files with the caller's rights.
 #include "base/backoff.hpp"
 #include "base/files/json_text.hpp"
+#include "base/user_text.hpp"
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/get/downloads_driver.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/publish/local_tree_driver.hpp"
 #include "cli/publish/tree_receiver_driver.hpp"
+#include "cli/table.hpp"
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
@@ -135,7 +137,7 @@ GetResult receive_publication(const Options& options, const GetOptions& get,
     reply = stream(true);
   }
   progress.clear();
-  if (!written) return get_failed(written.error().message);
+  if (!written) return get_failed(give_up(*writer, written.error()).message);
   if (reply && reply->status >= 403 && reply->status <= 405)
     return get_through_volume(options,
                               {.what = name,
@@ -152,7 +154,7 @@ GetResult receive_publication(const Options& options, const GetOptions& get,
   if (job.contains("problem"))
     return get_failed(name + ": " + printable_text(job.value("problem", "")));
   written = receiver->publish();
-  return written ? std::make_optional(job) : get_failed(written.error().message);
+  return written ? std::make_optional(job) : get_failed(give_up(*writer, written.error()).message);
 }
 
 }  // namespace
@@ -170,7 +172,12 @@ int get_publication(const Options& options, const GetOptions& get) {
   for (const char* field : {"name", "version", "bytes", "files", "warning"}) {
     if (job->contains(field)) result[field] = job->at(field);
   }
-  return show_reply(options, result, [&directory](const auto&) { fmt::print("{}\n", directory); });
+  return show_reply(options, result, [&](const auto&) {
+    fmt::print(stderr, "{}@{}: {}\n", job->value("name", ""),
+               short_version(job->value("version", "")),
+               format_bytes(job->value("bytes", std::uint64_t{0})));
+    fmt::print("{}\n", directory);
+  });
 }
 
 }  // namespace waggle::cli

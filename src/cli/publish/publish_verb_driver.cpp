@@ -1,5 +1,4 @@
 // The other nodes are commanded first, so that they fetch each file as soon as waggled has it.
-#include "base/crypto/sha256.hpp"
 #include "base/io/parallel_driver.hpp"
 #include "base/user_text.hpp"
 #include "cli/arguments.hpp"
@@ -34,12 +33,7 @@ mirror::TreeManifest outline_with_digests(const LocalTree& tree) {
     mirror::TreeEntry& entry = outline.entries[index];
     if (entry.size == 0) return true;
     const auto file = tree.open(entry);
-    Sha256 hash;
-    const auto take = [&hash](ByteView piece) {
-      hash.update(piece);
-      return true;
-    };
-    if (file && mirror::read_pieces(file->get(), {}, take)) entry.digest = hash.finish();
+    if (file) entry.digest = mirror::sha256_of_file(file->get(), {}).value_or(Digest());
     return true;
   });
   return outline;

@@ -20,6 +20,7 @@ void TreeReceiver::restart(bool has_data) {
   frame_.reset();
   buffer_.clear();
   result_.clear();
+  writer_.set_guard({});
   std::erase_if(blobs_, [](const auto& blob) { return !blob.second.files.is_complete(); });
 }
 
@@ -81,6 +82,11 @@ mirror::FileResult<void> TreeReceiver::write(std::uint32_t number, ByteView byte
 mirror::FileResult<void> TreeReceiver::end_frame(const mirror::TreeFrame& frame) {
   using Kind = mirror::TreeFrame::Kind;
   if (frame.kind == Kind::manifest) return read_manifest(frame.number == 1);
+  if (frame.kind == Kind::guard) {
+    auto guard = mirror::TreeGuard::decode(buffer_);
+    if (!guard) return malformed_stream();
+    writer_.set_guard(*std::move(guard));
+  }
   if (frame.kind == Kind::end) result_ = as_text(buffer_);
   if (frame.kind != Kind::begin) return {};
   if (frame.number >= files_.size()) return malformed_stream();

@@ -12,6 +12,7 @@
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
+#include "node/names/name_table_driver.hpp"
 #include "node/object_server_driver.hpp"
 #include "node/objects/buckets/object_table_driver.hpp"
 #include "node/peer_network_driver.hpp"
@@ -231,6 +232,7 @@ std::string AdminService::metrics() {
   levels.holdings = core_.distributor().holdings();
   levels.holdings.merge(content_.holdings());
   const objects::TableStatus table = content_.objects().table().status();
+  levels.name_records = content_.name_table().records().counts();
   levels.objects_synced = table.is_synced;
   levels.objects_lost = table.lost;
   levels.objects_under_replicated = table.under_replicated;

@@ -62,7 +62,7 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
   if (std::string problem = command_problem(command); !problem.empty()) return {0, problem};
   if (!make_room()) return {0, too_many_commands, true};
   Started started{deps_.random.next_number(), command};
-  NameChanges removal = deps_.jobs.removal_for(command);
+  LastingCommand lasting = deps_.jobs.name_follower().lasting(command);
   if (command.nodes.empty()) {
     const JobStart job = start_job(command, authorization, std::nullopt);
     if (!job.progress) return {0, job.refusal, job.is_busy};
@@ -74,13 +74,13 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
     return {0, problem};
   }
   started_.push_back(std::move(started));
-  if (!removal.empty() && started_.back().own_job) {
+  if (!lasting.records.empty() && started_.back().own_job) {
     started_.back().conclusion = std::make_shared<JobProgress>(steady_now(), "");
-    spawn(timer_.get_executor(), conclude(&started_.back(), std::move(removal)));
+    spawn(timer_.get_executor(), conclude(&started_.back(), std::move(lasting.records)));
   }
   drain();
   return {started_.back().id, "", false, started_.back().job,
-          selector_warning(deps_.core, command.nodes)};
+          lasting.warning.empty() ? selector_warning(deps_.core, command.nodes) : lasting.warning};
 }
 
 ops::CommandStart ClusterCommands::start_on(const NodeId& node, const ops::NodeCommand& command) {
@@ -127,7 +127,7 @@ bool ClusterCommands::Started::have_nodes_ended() const {
          });
 }
 
-asio::awaitable<void> ClusterCommands::conclude(const Started* started, NameChanges removal) {
+asio::awaitable<void> ClusterCommands::conclude(const Started* started, NameChanges records) {
   const auto have_ended = [started] { return started->have_nodes_ended(); };
   co_await ends_.until(have_ended);
   const bool is_kept =
@@ -138,10 +138,10 @@ asio::awaitable<void> ClusterCommands::conclude(const Started* started, NameChan
       });
   if (!is_kept) {
     const bool is_recorded =
-        co_await deps_.jobs.record_removal(started->command.what, std::move(removal));
+        co_await deps_.jobs.name_follower().record(started->command, std::move(records));
     if (!is_recorded)
       started->conclusion->fail(
-          {}, "cannot record the removal; check the disk, and repeat the command");
+          {}, "cannot record the command for absent nodes; check the disk, and repeat it");
   }
   started->conclusion->end(steady_now());
   ends_.notify();

@@ -84,7 +84,7 @@ class ClusterCommands {
     std::uint64_t job = 0;                         ///< its id
     std::map<NodeId, Remote> remote{};             ///< the sender's nodes
     std::unique_ptr<CommandSender> sender{};
-    /// Of `rm --all`: this node is not done until the removal is recorded.
+    /// Of a LastingCommand: this node is not done until that is recorded.
     std::shared_ptr<JobProgress> conclusion{};
 
     [[nodiscard]] bool have_nodes_ended() const;
@@ -105,8 +105,8 @@ class ClusterCommands {
   /// Starts a job whose end is told to those who wait for it.
   [[nodiscard]] JobStart start_job(const ops::NodeCommand& command, std::string_view authorization,
                                    const std::optional<CommandOrigin>& origin);
-  /// Records the removal of a publication, unless a node keeps its copy.
-  boost::asio::awaitable<void> conclude(const Started* started, NameChanges removal);
+  /// Records a LastingCommand, unless a node has failed or refused it.
+  boost::asio::awaitable<void> conclude(const Started* started, NameChanges records);
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();
 

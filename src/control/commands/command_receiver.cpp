@@ -1,6 +1,8 @@
 // Only an authentic and fresh order leaves state behind.
 #include "control/commands/command_receiver.hpp"
 
+#include "control/jobs/accepted_verbs.hpp"
+
 #include "control/commands/node_selector.hpp"
 
 #include <algorithm>
@@ -14,13 +16,6 @@ std::uint64_t challenge_time_ms(TimePoint now) {
 
 CommandReceiver::ProgressOf ended_as(ops::CommandState state, const std::string& problem) {
   return [progress = ops::CommandProgress{state, problem}] { return progress; };
-}
-
-/// The entry of cluster.accept that allows the verb.
-std::string accept_entry_of(Verb verb) {
-  if (verb == Verb::resume) return "pause";
-  if (verb == Verb::umount) return "rm";
-  return verb == Verb::bench ? "warm" : verb_name(verb);
 }
 
 }  // namespace
@@ -69,13 +64,6 @@ bool CommandReceiver::is_fresh(TimePoint now, const CommandChallenge& challenge)
          now_ms - challenge.issued_ms <= valid_ms;
 }
 
-bool CommandReceiver::accepts(Verb verb) const {
-  // `rm` removes pins too, so it includes `unpin`.
-  return std::ranges::any_of(settings_.accept, [&](const std::string& accepted) {
-    return accepted == accept_entry_of(verb) || (accepted == "rm" && verb == Verb::unpin);
-  });
-}
-
 CommandReceiver::ProgressOf CommandReceiver::decide(const NodeId& sender,
                                                     const ops::Parameters& parameters) const {
   std::string problem;
@@ -86,7 +74,7 @@ CommandReceiver::ProgressOf CommandReceiver::decide(const NodeId& sender,
       return ended_as(ops::CommandState::skipped, "");
   }
   if (command && problem.empty()) {
-    if (accepts(command->verb)) return callbacks_.start(sender, *command);
+    if (is_accepted(command->verb, settings_.accept)) return callbacks_.start(sender, *command);
     problem = "cluster.accept on this node does not list " + accept_entry_of(command->verb);
   }
   callbacks_.refused(sender, command ? command->to_string() : "a command", problem);

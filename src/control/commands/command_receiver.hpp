@@ -59,7 +59,6 @@ class CommandReceiver {
   };
 
   [[nodiscard]] bool is_fresh(TimePoint now, const CommandChallenge& challenge) const;
-  [[nodiscard]] bool accepts(Verb verb) const;
   [[nodiscard]] ProgressOf decide(const NodeId& sender, const ops::Parameters& parameters) const;
 
   Settings settings_;

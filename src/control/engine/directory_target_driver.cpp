@@ -20,14 +20,31 @@ class DirectoryTarget final : public JobTarget {
     options_.hashing = {data_dir, [this] { return is_interrupted_.load(); }};
   }
 
+  JobStep lock() override {
+    return on_worker([this] {
+      return mirror::TreeWriter::may_be_in_use(directory_.path()) ? open_writer()
+                                                                  : mirror::FileResult<void>();
+    });
+  }
+
+  boost::asio::awaitable<bool> may_have_all(const TargetTree* tree) override {
+    const std::function<bool()> compare = [&] {
+      if (!writer_) return false;
+      adopt(*tree);
+      return std::ranges::all_of(tree->manifest->entries, [&](const mirror::TreeEntry& entry) {
+        if (entry.size == 0) return true;
+        const auto state = writer_->has(entry.to_file());
+        return state && *state == mirror::TreeWriter::State::present;
+      });
+    };
+    co_return co_await run_blocking(threads_.get_executor(), compare);
+  }
+
   JobStep open(const TargetTree* tree, JobProgress* progress) override {
-    options_.rights = tree->sole_reader ? mirror::TreeRights{0700, true, tree->sole_reader}
-                                        : mirror::TreeRights::world_readable();
     std::string warning;
     const Work work = [&]() -> mirror::FileResult<void> {
-      auto opened = mirror::TreeWriter::open_below(directory_.root, directory_.relative, options_);
-      if (!opened) return opened.error();
-      writer_ = std::make_unique<mirror::TreeWriter>(std::move(*opened));
+      if (auto opened = open_writer(); !opened) return opened;
+      adopt(*tree);
       if (!tree->manifest) return {};
       entries_ = tree->manifest->entries_without_bytes();
       const auto added = writer_->add_entries(entries_);
@@ -75,7 +92,10 @@ class DirectoryTarget final : public JobTarget {
         WAGGLE_ASSERT(!is_complete || !file.open);
         for (mirror::PlacedFile& placed : file.placed) entries.push_back(std::move(placed.file));
       }
-      return is_complete ? writer->publish(entries) : mirror::FileResult<void>();
+      auto result = is_complete ? writer->publish(entries) : mirror::FileResult<void>();
+      if (!result && result.error().is_full) full_disk_ = result.error();
+      if (writer && full_disk_) static_cast<void>(writer->give_up(*full_disk_));
+      return result;
     });
   }
 
@@ -89,21 +109,37 @@ class DirectoryTarget final : public JobTarget {
     std::unique_ptr<mirror::BlobFiles> open;  ///< null once all of them are staged
   };
 
+  mirror::FileResult<void> open_writer() {
+    if (writer_) return {};
+    auto opened = mirror::TreeWriter::open_below(directory_.root, directory_.relative, options_);
+    if (!opened) return opened.error();
+    writer_ = std::make_unique<mirror::TreeWriter>(std::move(*opened));
+    return {};
+  }
+
+  void adopt(const TargetTree& tree) {
+    writer_->set_rights(tree.sole_reader ? mirror::TreeRights{0700, true, tree.sole_reader}
+                                         : mirror::TreeRights::world_readable());
+    writer_->set_guard(tree.guard);
+  }
+
   JobStep on_worker(Work work) {
     mirror::FileResult<void> result;
     const std::function<bool()> run = [&] { return (result = work()).has_value(); };
     co_await run_blocking(threads_.get_executor(), run);
     if (result) co_return std::nullopt;
+    if (result.error().is_full) full_disk_ = result.error();
     co_return Trouble(result.error().message,
                       result.error().is_corrupt ? Trouble::Retry::later : Trouble::Retry::never);
   }
 
   WarmDirectory directory_;
-  mirror::TreeOptions options_;
+  mirror::TreeOptions options_{mirror::TreeRights::world_readable()};
   std::atomic<bool> is_interrupted_ = false;
   std::unique_ptr<mirror::TreeWriter> writer_;
   std::vector<mirror::TreeFile> entries_;  ///< without bytes
   std::map<std::size_t, File> files_;
+  std::optional<mirror::FileError> full_disk_;
   boost::asio::thread_pool threads_{thread_count};
 };
 

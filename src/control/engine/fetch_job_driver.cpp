@@ -3,6 +3,7 @@
 #include "control/engine/fetch_job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "control/engine/early_releases_driver.hpp"
 #include "control/engine/snapshot_builder_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/room_problem.hpp"
@@ -35,7 +36,12 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     return true;
   }
 
-  std::uint64_t give_way() override { return core_.give_way(); }
+  std::uint64_t give_way() override {
+    const std::uint64_t bytes = core_.give_way();
+    if (bytes > 0 && request_.target)
+      post_task(deps_.executor, [target = request_.target] { target->drop_if_stalled(); });
+    return bytes;
+  }
 
   void blob_changed(const Digest& digest) override {
     core_.blob_changed(digest);
@@ -55,6 +61,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     do {
       outcome = co_await run_once();
     } while (outcome && core_.runs_again(*outcome));
+    early_releases_.end(!outcome);
     core_.end(deps_.core.now());
     for (const auto& source : sources_) source->ended();
     if (request_.done) request_.done(outcome ? nullptr : result_);
@@ -76,6 +83,8 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       builder.add(std::move(version));
     }
     for (const SnapshotPtr& snapshot : snapshots) {
+      if (request_.options.mount) co_await blobs_.check_for_mount(snapshot);
+      if (auto trouble = blobs_.stopped()) co_return trouble;
       if (std::ranges::any_of(snapshot->blobs(),
                               [this](const Digest& blob) { return core_.is_lost(blob); }))
         co_return Trouble("a file was lost during the download; run the command again",
@@ -92,12 +101,13 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
 
   /// One round of the core. When it returns, no attempt is running and the target is closed.
   JobStep fetch_files(JobVersion* version, SnapshotBuilder* builder) {
-    JobOutcome outcome = co_await current().resolve(version);
+    JobOutcome outcome = co_await lock_target();
+    if (!outcome) outcome = co_await current().resolve(version);
     round_id_ = version->outline.id();
     if (!outcome) outcome = co_await builder->check_directory(&version->outline);
     if (!outcome) outcome = co_await reserve(version, builder);
-    const bool opens_target = !outcome && request_.target;
-    if (opens_target) outcome = co_await request_.target->open(&version->tree, &core_.progress());
+    if (!outcome && request_.target)
+      outcome = co_await request_.target->open(&version->tree, &core_.progress());
     if (outcome) core_.fail(about(current().subject(), outcome)->problem);
     begin_files();
     if (core_.window() != nullptr) spawn_own(follow_positions());
@@ -105,8 +115,20 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     co_await attempts_.until(is_idle);
     core_.end_round();
     pump();
-    if (opens_target) outcome = co_await request_.target->close(!core_.has_failed());
+    if (request_.target) outcome = co_await request_.target->close(!core_.has_failed());
     co_return outcome ? outcome : blobs_.stopped();
+  }
+
+  /// Commands that write one directory run in their order.
+  JobStep lock_target() {
+    if (!request_.target) co_return std::nullopt;
+    const WarmOptions& options = request_.options;
+    const auto has_turn = [&] {
+      return !options.to || deps_.table.has_turn(options.job, options.to->path());
+    };
+    const bool is_next = co_await blobs_.until(has_turn);
+    if (!is_next) co_return blobs_.stopped();
+    co_return co_await request_.target->lock();
   }
 
   /// Waits until the files may be fetched, or refuses them before anything is evicted.
@@ -133,27 +155,38 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
         if (bytes <= inventory.quota_room_bytes() &&
             deps_.mounts.make_disk_room(bytes + need.tree_bytes))
           continue;
-        co_return room_problem(inventory, bytes, need.tree_bytes);
+        if (!early_releases_.release_next(version->spare)) {
+          early_releases_.end(false);
+          co_return room_problem(inventory, bytes, need.tree_bytes) +
+              builder->room_advice(*version);
+        }
+      } else {
+        const auto may_retry = [&] { return deps_.table.may_retry(options.job); };
+        co_await blobs_.until(may_retry);
       }
-      const auto may_retry = [&] { return deps_.table.may_retry(options.job); };
-      co_await blobs_.until(may_retry);
       need.other_bytes = current().other_missing_bytes();
     }
     co_return blobs_.stopped();
   }
 
   /// Waits while `bytes` fit only without the files that `get` and `--to` are reading.
-  asio::awaitable<bool> wait_for_copies(std::uint64_t bytes) {
-    return blobs_.until(
-        [this, bytes] {
-          const Inventory& inventory = deps_.core.inventory();
-          if (!core_.keeps_blobs() || bytes <= inventory.room_bytes() ||
-              bytes > inventory.catalog().quota_bytes())
-            return true;
-          const std::uint64_t held = deps_.make_copies_give_way();
-          return bytes <= inventory.room_bytes() || bytes > inventory.room_bytes() + held;
-        },
-        warm_stall_time_max);
+  asio::awaitable<void> wait_for_copies(std::uint64_t bytes) {
+    const auto is_decided = [this, bytes] {
+      const Inventory& inventory = deps_.core.inventory();
+      // A file that is still arriving has taken its room already.
+      const auto room = [&inventory] {
+        return inventory.room_bytes() -
+               std::min(inventory.room_bytes(), inventory.catalog().reserved());
+      };
+      if (!core_.keeps_blobs() || bytes <= room() || bytes > inventory.catalog().quota_bytes())
+        return true;
+      const std::uint64_t held = deps_.make_copies_give_way();
+      return bytes <= room() || bytes > room() + held;
+    };
+    // A stalled copy sends no news, so it is asked again each second.
+    for (const TimePoint end = steady_now() + warm_stall_time_max;
+         !core_.has_failed() && !is_decided() && steady_now() < end;)
+      co_await blobs_.until(is_decided, std::chrono::seconds(1));
   }
 
   void begin_files() {
@@ -183,7 +216,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
   }
 
   asio::awaitable<void> attempt(std::size_t index) {
-    FileFetch file(context_, request_.target.get(), index);
+    FileFetch file(context_, index);
     JobOutcome outcome = co_await current().fetch(&file);
     core_.end_attempt(deps_.core.now(), index, about(current().subject(), std::move(outcome)));
     pump();
@@ -222,8 +255,14 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
   JobCore core_{deps_.core.inventory(), deps_.table, request_.options.job,
                 request_.options.needs_cache(), steady_now() - deps_.core.now()};
   JobBlobs blobs_{deps_, request_.options, core_};
-  JobContext context_{deps_,  request_.options,         core_, core_.progress(),
-                      blobs_, [this] { begin_files(); }};
+  JobContext context_{deps_,
+                      request_.options,
+                      core_,
+                      core_.progress(),
+                      blobs_,
+                      [this] { begin_files(); },
+                      request_.target.get()};
+  EarlyReleases early_releases_{deps_};
   JobSources sources_;  ///< those that have begun
   std::string round_id_;
   SnapshotPtr result_;

@@ -115,7 +115,7 @@ Trouble JobBlobs::not_kept(std::uint64_t bytes) const {
 }
 
 boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs) {
-  // A volume looks at the marks of its files itself, and what goes to a target is read.
+  // A mount checks its files at the end, and what goes to a target is read.
   if (options_.has_target() || (options_.mount && !options_.pin)) co_return;
   std::vector<Digest> doubtful;
   std::vector<Digest> others;
@@ -133,6 +133,16 @@ boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs) {
   if (!others.empty()) co_await run_blocking(deps_.workers, add_unmarked);
   for (const Digest& blob : doubtful) {
     if (!core_.has_failed()) co_await deps_.local.verify(blob);
+  }
+}
+
+boost::asio::awaitable<void> JobBlobs::check_for_mount(SnapshotPtr snapshot) {
+  for (const SnapshotEntry& file : snapshot->files) {
+    if (file.size == 0 || core_.has_failed() ||
+        deps_.core.inventory().holds().is_mounted(file.digest))
+      continue;
+    core_.hold(file.digest);
+    co_await deps_.local.verify(file.digest);
   }
 }
 

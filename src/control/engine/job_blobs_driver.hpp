@@ -7,6 +7,7 @@
 #include "control/engine/job_core.hpp"
 #include "control/engine/job_driver.hpp"
 #include "control/engine/warm_options.hpp"
+#include "control/snapshots/snapshot.hpp"
 
 #include <set>
 
@@ -55,6 +56,8 @@ class JobBlobs {
   /// For cached blobs that the job will not read. Verifies those that were written to since their
   /// commit, and those that it is about to pin. A damaged one leaves the cache.
   boost::asio::awaitable<void> check_cached(std::vector<Digest> blobs);
+  /// Verifies the files that no mount has yet, except for what was checked lately.
+  boost::asio::awaitable<void> check_for_mount(SnapshotPtr snapshot);
 
   /// Waits for a change of the node or the cluster. False after `patience`, or if the job has
   /// failed.

@@ -22,6 +22,7 @@ namespace waggle::node {
 class CoreLoop;
 class LocalBlobs;
 class Mounts;
+class NameDoubts;
 class NameTable;
 class ProvenanceStore;
 class PinsDriver;
@@ -48,6 +49,7 @@ struct JobDeps {
   content::BlobStore& store;
   content::SharedLookups& lookups;
   NameTable& names;
+  NameDoubts& doubts;
   LocalBlobs& local;
   content::BlobWriters& writers;
   PinsDriver& pins;

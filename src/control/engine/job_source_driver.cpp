@@ -8,13 +8,12 @@ namespace waggle::node {
 
 void JobContext::warn_last_known(const std::string& version, std::string_view origin) const {
   if (options.is_offline) return;
-  progress.warn(version + " is the last known version, which " + std::string(origin) +
-                " has not confirmed; there may be a newer one");
+  progress.warn(content::last_known_warning(version, origin));
 }
 
-SnapshotPtr JobContext::seal(Snapshot snapshot) const {
+SnapshotPtr JobContext::seal(Snapshot snapshot, std::optional<std::uint64_t> known_ms) const {
   snapshot.selection = options.selection();
-  snapshot.created_ms = unix_now_ms();
+  snapshot.created_ms = known_ms.value_or(unix_now_ms());
   return std::make_shared<const Snapshot>(std::move(snapshot));
 }
 

@@ -18,20 +18,22 @@ struct JobContext {
   /// Begins the files that were added, although the source is still resolving. They get no
   /// admission, so they must be known to fit.
   std::function<void()> fetch_early;
+  JobTarget* target = nullptr;        ///< may be null
   std::weak_ptr<const void> owner{};  ///< keeps all of this and the sources alive
 
   /// The origin has not confirmed that this version is the current one.
   void warn_last_known(const std::string& version, std::string_view origin) const;
-  /// Completes a new snapshot's selection and time.
-  [[nodiscard]] SnapshotPtr seal(Snapshot snapshot) const;
+  /// Completes a new snapshot's selection and time, which orders the versions of a name.
+  /// @param known_ms  of an unconfirmed version: its present time, which a further copy must not
+  ///                  renew
+  [[nodiscard]] SnapshotPtr seal(Snapshot snapshot,
+                                 std::optional<std::uint64_t> known_ms = std::nullopt) const;
 };
 
 /// One attempt at one file.
 class FileFetch {
  public:
-  /// @param target  may be null
-  FileFetch(const JobContext& job, JobTarget* target, std::size_t index)
-      : job_(job), target_(target), index_(index) {}
+  FileFetch(const JobContext& job, std::size_t index) : job_(job), index_(index) {}
 
   [[nodiscard]] std::size_t index() const { return index_; }
   [[nodiscard]] bool is_first_attempt() const { return job_.core.attempt_of(index_) == 1; }
@@ -57,7 +59,7 @@ class FileFetch {
 
  private:
   const JobContext& job_;
-  JobTarget* target_;
+  JobTarget* target_ = job_.target;
   std::size_t index_;
 };
 
@@ -66,6 +68,8 @@ struct JobVersion {
   // From JobSource::resolve().
   Snapshot outline;  ///< its pin and version; of a publication, all of it
   TargetTree tree;
+  /// Versions whose pins may end before this one is complete, if it does not fit otherwise.
+  std::vector<SnapshotPtr> spare;
   // From JobSource::describe().
   SnapshotPtr snapshot;
   /// The pins that a new pin takes the place of; may be empty. They do not count against a user's

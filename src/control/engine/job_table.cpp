@@ -116,6 +116,16 @@ bool JobTable::may_retry(JobId id) const {
          });
 }
 
+bool JobTable::has_turn(JobId id, const std::string& directory) {
+  WAGGLE_ASSERT(!directory.empty());
+  const auto own = jobs_.find(id);
+  if (own == jobs_.end()) return true;
+  own->second.directory = directory;
+  return std::none_of(jobs_.begin(), own, [&](const auto& earlier) {
+    return earlier.second.directory == directory && !earlier.second.progress->has_ended();
+  });
+}
+
 bool JobTable::may_set(JobId id, const std::string& subject, const std::string& version) {
   const auto oldest = std::ranges::find_if(
       jobs_, [](const auto& entry) { return !entry.second.progress->has_ended(); });

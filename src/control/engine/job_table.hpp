@@ -47,6 +47,7 @@ class JobTable {
     bool is_collected = false;    ///< nobody waits for its result
     std::optional<Need> need{};
     std::uint64_t fetched_before = 0;        ///< when it was admitted
+    std::string directory{};                 ///< see has_turn()
     std::map<JobId, std::string> awaited{};  ///< the jobs that it waits for, with their versions
 
     /// Only its caller can attach such a job's volume, so it is useless without one.
@@ -80,6 +81,8 @@ class JobTable {
   [[nodiscard]] Admission admit(JobId id, Need need, std::uint64_t room_bytes);
   [[nodiscard]] bool may_retry(JobId id) const;
 
+  /// The job is going to write this directory. False while an earlier one that does so is running.
+  [[nodiscard]] bool has_turn(JobId id, const std::string& directory);
   /// The job is about to make `version` the one that `subject`, a pin or a directory, has. False if
   /// a later job has given it another, which a slower one must not undo.
   [[nodiscard]] bool may_set(JobId id, const std::string& subject, const std::string& version);

@@ -1,6 +1,7 @@
 // The job's own holds end only after those of the pin or the mount have begun.
 #include "control/engine/snapshot_builder_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "control/engine/pins_driver.hpp"
 #include "control/engine/user_rules.hpp"
 #include "control/snapshots/mounts_driver.hpp"
@@ -10,6 +11,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/names/name_table_driver.hpp"
+#include "node/names/unpin_records.hpp"
 #include "trees/mount_point_driver.hpp"
 
 namespace waggle::node {
@@ -71,6 +73,16 @@ JobOutcome SnapshotBuilder::check_user_quota(const JobVersion& version,
   return trouble_if(problem);
 }
 
+std::string SnapshotBuilder::room_advice(const JobVersion& version) const {
+  const bool has_earlier = std::ranges::any_of(deps_.snapshots.all(), [&](const auto& entry) {
+    return entry.second->pin.name == version.outline.pin.name &&
+           deps_.snapshots.state_of(*entry.second).is_pinned;
+  });
+  return options_.pin && has_earlier ? ", or `waggle unpin` the previous version, which stays "
+                                       "pinned until this one is complete"
+                                     : "";
+}
+
 JobOutcome SnapshotBuilder::check_order() const {
   if (options_.makes_version) return std::nullopt;
   std::string versions;
@@ -92,10 +104,16 @@ JobOutcome SnapshotBuilder::check_order() const {
 }
 
 JobStep SnapshotBuilder::record() {
-  for (const JobVersion& made : made_) {
+  for (JobVersion& made : made_) {
     const std::string id = made.snapshot->id();
     const SnapshotPtr old = deps_.snapshots.find(id);
     // The same version may come with newer metadata, which the pin has to cover.
+    // The snapshot has the time of its pin, which an earlier `unpin --all` does not end.
+    if (options_.pin) {
+      auto renewed = std::make_shared<Snapshot>(*made.snapshot);
+      renewed->created_ms = UnpinRecords(deps_.names.records()).time_for_pin(unix_now_ms());
+      made.snapshot = std::move(renewed);
+    }
     if (options_.pin || (old && old != made.snapshot && deps_.snapshots.state_of(*old).is_pinned))
       to_pin_.push_back(&made);
     deps_.snapshots.add(made.snapshot);

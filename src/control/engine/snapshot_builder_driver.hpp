@@ -21,6 +21,9 @@ class SnapshotBuilder {
   /// What the job's mount adds to the disk for this snapshot.
   [[nodiscard]] std::uint64_t tree_bytes(const Snapshot& snapshot) const;
 
+  /// Follows the refusal of a version that does not fit; may be empty.
+  [[nodiscard]] std::string room_advice(const JobVersion& version) const;
+
   void add(JobVersion version) { made_.push_back(std::move(version)); }
   /// A trouble that may be retried at once means that damaged blobs have left the cache. @pre add()
   /// was called

@@ -17,9 +17,8 @@ struct WarmOptions {
   /// credentials give access.
   std::optional<std::string> caller{};
   JobId job = 0;
-  bool is_get = false;      ///< the files go to the caller
-  bool is_repair = false;   ///< it fetches the files of a mount that exists, and records nothing
-  bool only_lists = false;  ///< see JobTarget
+  bool is_get = false;     ///< the files go to the caller
+  bool is_repair = false;  ///< it fetches the files of a mount that exists, and records nothing
   bool is_offline = false;
   /// An operator has given the command to this node alone, so no recent answer of the origin will
   /// do.

@@ -114,6 +114,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             content.store(),
             content.lookups(),
             content.name_table(),
+            content.name_doubts(),
             content.local_blobs(),
             content.writers(),
             cache.pins_driver(),
@@ -131,6 +132,8 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
               }
               return bytes;
             }},
+      follower_(deps_, config.cluster.accept,
+                [this](const ops::NodeCommand& command) { static_cast<void>(start(command, {})); }),
       pause_(std::make_unique<PauseControl>(content.state_writer(), core, content.activity(),
                                             config.node.data_dir + "/pause")) {
   core_.inventory().on_blob_changed([this](const Digest& digest) {
@@ -140,7 +143,6 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
     cache_.mounts().blob_changed(digest);
   });
   cache_.mounts().repairs().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
-  spawn(executor, upkeep_when_synced());
 }
 
 ContentJobs::~ContentJobs() {
@@ -150,26 +152,13 @@ ContentJobs::~ContentJobs() {
 
 void ContentJobs::restore_pause() { pause_->restore(); }
 
-boost::asio::awaitable<void> ContentJobs::upkeep_when_synced() {
-  const auto is_synced = [this] { return core_.is_ready() && deps_.names.is_current(); };
-  co_await core_.waits().until(is_synced);
-  upkeep();
-}
-
-NameChanges ContentJobs::removal_for(const ops::NodeCommand& command) const {
-  const auto name = mirror::PublicationName::parse(command.what);
-  if (command.verb != Verb::rm || command.nodes != "*" || !name) return {};
-  return publications().history(*name).remove(name->version, command.caller.user(),
-                                              deps_.names.agreed_ms());
-}
-
-boost::asio::awaitable<bool> ContentJobs::record_removal(std::string what, NameChanges removal) {
-  deps_.names.change(removal);
-  const bool is_written = co_await deps_.names.written();
-  const PublicationNames names = publications();
-  const auto name = mirror::PublicationName::parse(what);
-  co_await names.forget(*name);
-  co_return is_written;
+std::string ContentJobs::drain_refusal(const ops::NodeCommand& command) const {
+  const Distributor& distributor = core_.distributor();
+  const gossip::Member* self = distributor.gossip().find(distributor.self());
+  const bool refuses = command.pin && mirror::PublicationName::is_meant(command.what) &&
+                       self != nullptr && self->draining;
+  return refuses ? "this node is drained or stopping, so it pins no publication; use another node"
+                 : "";
 }
 
 std::uint64_t ContentJobs::bytes_of_user(std::uint32_t uid) const {
@@ -272,8 +261,8 @@ std::string ContentJobs::owner_problem(const ops::NodeCommand& command) const {
   const auto owner = publications().history({name}).owner();
   if (owner && owner != command.caller.uid) return Publication{.owner = *owner}.refusal();
   const LocalVersions versions(deps_.snapshots.all(), name);
-  for (const auto& [publication, snapshot] : versions.all()) {
-    if (publication.owner != command.caller.uid) return publication.refusal();
+  for (const LocalVersions::Version& one : versions.all()) {
+    if (one.publication.owner != command.caller.uid) return one.publication.refusal();
   }
   return {};
 }
@@ -315,22 +304,7 @@ void ContentJobs::upkeep() {
   cancel_abandoned();
   std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
   if (core_.is_ready()) content_.lookups().announce_pause();
-  const bool accepts_rm = std::ranges::count(config_.cluster.accept, "rm") > 0;
-  for (const mirror::PublicationName& gone : publications().reconcile()) {
-    // A running job may be publishing the same files again.
-    const bool is_in_use =
-        std::ranges::any_of(table_.all(),
-                            [&](const auto& job) {
-                              return job.second.is_open() && job.second.command.verb != Verb::rm &&
-                                     job.second.command.what.starts_with(gone.name);
-                            }) ||
-        std::ranges::any_of(deps_.mounts.all(), [&](const auto& volume) {
-          const std::vector<SnapshotPtr>& shown = volume.second.snapshots;
-          return !shown.empty() &&
-                 mirror::is_named_by(gone, shown.front()->pin.name, shown.front()->version);
-        });
-    if (accepts_rm && !is_in_use) static_cast<void>(start({Verb::rm, gone.to_string()}, {}));
-  }
+  follower_.upkeep();
 }
 
 JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
@@ -423,13 +397,13 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   if (const auto id = table_.join(steady_now(), command, credentials))
     return {table_.all().at(*id).progress, "", false, *id};
   std::string refusal = grant_problem(command, caller);
+  if (refusal.empty()) refusal = drain_refusal(command);
   if (command.pin && !mirror::PublicationName::is_meant(command.what) &&
       deps_.names.records().count(RecordKind::pin) >= NameRecords::pins_max)
     refusal = "the cluster has the limit of 65536 pinned versions; use `waggle unpin --all`";
   auto options = warm_options(command, caller, refusal);
   if (!options) return {nullptr, refusal};
   options->is_repair = request.options.is_repair;
-  options->only_lists = request.target && request.target->only_lists();
   if (options->is_repair) options->mount.emplace();
   request.options = *std::move(options);
   if (!request.sources)

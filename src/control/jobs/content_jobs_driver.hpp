@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "control/engine/fetch_job_driver.hpp"
 #include "control/engine/job_driver.hpp"
-#include "control/sources/publications/publication_names_driver.hpp"
+#include "control/jobs/name_follower_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "ops/commands.hpp"
 #include "ops/http_api.hpp"
@@ -62,9 +62,7 @@ class ContentJobs {
   [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
                               const std::string& version) const;
   [[nodiscard]] PublicationNames publications() const { return PublicationNames(deps_); }
-  /// What `rm --all` of a publication has to record; empty for other commands.
-  [[nodiscard]] NameChanges removal_for(const ops::NodeCommand& command) const;
-  [[nodiscard]] boost::asio::awaitable<bool> record_removal(std::string what, NameChanges removal);
+  [[nodiscard]] NameFollower& name_follower() { return follower_; }
   /// What the user's mounts and pins take on this node.
   [[nodiscard]] std::uint64_t bytes_of_user(std::uint32_t uid) const;
   /// Continues a pause from before the restart.
@@ -93,7 +91,8 @@ class ContentJobs {
     bool is_remote = false;
   };
 
-  boost::asio::awaitable<void> upkeep_when_synced();
+  /// Why this node takes no further pin of a publication, or empty.
+  [[nodiscard]] std::string drain_refusal(const ops::NodeCommand& command) const;
   void cancel_abandoned();
   /// Why a user may not remove or unpin the publication, or empty.
   [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
@@ -130,6 +129,7 @@ class ContentJobs {
   const Config& config_;
   JobTable table_;
   JobDeps deps_;
+  NameFollower follower_;
   std::unique_ptr<PauseControl> pause_;
   std::map<JobId, std::weak_ptr<CacheJob>> workers_;  ///< a stopped one may outlive its entry
 };

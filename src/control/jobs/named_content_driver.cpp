@@ -127,8 +127,11 @@ std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
     if (listed.contains(key.digest) || pins_.is_pinned(key.digest) ||
         inventory.holds().is_replica(key.digest))
       continue;
-    LooseBlob blob{
-        key.digest, copy.bytes, std::string(content_.activity().names().find(key.digest)), {}};
+    LooseBlob blob{key.digest,
+                   copy.bytes,
+                   std::string(content_.activity().names().find(key.digest)),
+                   {},
+                   std::max(copy.size, copy.bytes)};
     name_loose_blob(blob, content_.provenance().of(key.digest), content_.objects().reads());
     if (!blob.name.empty()) blobs.push_back(std::move(blob));
   }
@@ -195,12 +198,15 @@ std::vector<NameRow> NamedContent::rows(bool with_holders) {
     rows.push_back(row_of(pin, blobs));
     if (with_holders) rows.back().holders = holders_of_all(blobs);
   }
-  std::map<std::string, std::uint64_t> groups;
-  for (const LooseBlob& blob : loose_blobs()) groups[blob.group] += blob.bytes;
-  for (const auto& [name, bytes] : groups) {
-    rows.push_back({name, "", "", bytes, bytes});
-    rows.back().is_loose = true;
+  std::map<std::string, NameRow> groups;
+  for (const LooseBlob& blob : loose_blobs()) {
+    NameRow& row =
+        groups.try_emplace(blob.group, NameRow{.name = blob.group, .version = {}, .is_loose = true})
+            .first->second;
+    row.bytes += blob.size;
+    row.have_bytes += blob.bytes;
   }
+  for (const auto& [name, row] : groups) rows.push_back(row);
   return rows;
 }
 

@@ -28,8 +28,9 @@ class NamedContent {
   struct LooseBlob {
     Digest digest;
     std::uint64_t bytes = 0;
-    std::string name;   ///< an image, a repository of the Hub, an object or a URL
-    std::string group;  ///< the same, but the bucket of an object
+    std::string name;        ///< an image, a repository of the Hub, an object or a URL
+    std::string group;       ///< the same, but the bucket of an object
+    std::uint64_t size = 0;  ///< when it is complete
   };
 
   /// All references must outlive the object.

@@ -39,6 +39,7 @@ struct JoinedRow {
   NameRow row;
   std::set<std::string> holders;
   std::set<std::string> partial_holders;
+  std::set<std::string> mounted_on{};
 
   void add(const std::string& node, const NameRow& other) {
     row.bytes = std::max(row.bytes, other.bytes);
@@ -46,6 +47,7 @@ struct JoinedRow {
     row.is_complete = row.is_complete || other.is_complete;
     row.is_pinned = row.is_pinned || other.is_pinned;
     row.is_mounted = row.is_mounted || other.is_mounted;
+    if (other.is_mounted) mounted_on.insert(node);
     (other.is_complete || other.is_loose ? holders : partial_holders).insert(node);
   }
 };
@@ -140,6 +142,7 @@ ViewJson names_view(const ClusterAnswers& answers,
                        {"complete", row.is_complete},
                        {"pinned", row.is_pinned},
                        {"mounted", row.is_mounted},
+                       {"mounted_on", joined.mounted_on},
                        {"snapshot", !row.is_loose},
                        {"holders", joined.holders},
                        {"partial_holders", joined.partial_holders}});

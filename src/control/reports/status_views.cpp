@@ -247,6 +247,7 @@ ops::BlobInfo blob_view(TimePoint now, const Distributor& distributor, const Dig
     if (copy.last_use > recovered_use_max) info.idle_seconds = to_seconds(now - copy.last_use);
     info.have_bytes = std::max(info.have_bytes, copy.bytes);
   }
+  info.mounted = distributor.inventory().holds().is_mounted(digest);
   if (const auto slice = distributor.inventory().slices().find(digest)) {
     info.size = info.have_bytes = slice->size;
     info.size_known = info.complete = true;

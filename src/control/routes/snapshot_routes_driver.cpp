@@ -92,6 +92,7 @@ SnapshotRoutes::SnapshotRoutes(const asio::any_io_executor& executor, const Deps
     : deps_(deps),
       reports_(executor, deps.core, deps.random, deps.config.node.labels,
                [this](ClusterReports::Detail detail) { return own_report(detail); }) {
+  deps_.service.begin_drain_with(std::bind_front(&PublicationHandover::run, &handover_));
   using Access = ops::ApiRequest::Access;
   using Handler = Answer (SnapshotRoutes::*)(const ops::ApiRequest*);
   const auto add = [&](const char* method, std::string_view path, Access access, Handler handler) {

@@ -2,6 +2,7 @@
 // cluster.
 #pragma once
 
+#include "control/admin/publication_handover_driver.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
 #include "ops/http_api.hpp"
 
@@ -26,6 +27,7 @@ class SnapshotRoutes {
     RandomSource& random;
     CacheJobs& cache;
     ContentJobs& jobs;
+    ClusterCommands& commands;
     AdminService& service;
   };
 
@@ -45,6 +47,7 @@ class SnapshotRoutes {
 
   Deps deps_;
   ClusterReports reports_;
+  PublicationHandover handover_{{deps_.core, deps_.cache, deps_.jobs, deps_.commands, reports_}};
 };
 
 }  // namespace waggle::node

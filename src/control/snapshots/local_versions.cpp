@@ -11,11 +11,22 @@ namespace waggle::node {
 namespace {
 
 void sort_newest_first(std::vector<LocalVersions::Version>& versions) {
-  std::ranges::sort(versions, std::greater(),
-                    [](const auto& one) { return one.publication.sequence; });
+  std::ranges::sort(versions, std::greater(), &LocalVersions::Version::rank);
 }
 
 }  // namespace
+
+Pinner pinner_of(const Snapshot& snapshot, const cache::PinTable& pins) {
+  const Digest& first = snapshot.files.front().digest;
+  if (!pins.holds(snapshot.pin, first)) return Pinner::nobody;
+  if (pins.is_fixed(snapshot.pin, first)) return Pinner::version;
+  return snapshot.follows_keep ? Pinner::publish : Pinner::name;
+}
+
+void LocalVersions::rank_by(const std::function<std::uint64_t(const Snapshot&)>& rank_of) {
+  for (Version& one : versions_) one.rank = rank_of(*one.snapshot);
+  sort_newest_first(versions_);
+}
 
 LocalVersions::LocalVersions(const std::map<std::string, SnapshotPtr>& snapshots, std::string name)
     : name_(std::move(name)) {
@@ -79,14 +90,52 @@ cache::PinTable::Filter LocalVersions::outdated_by(const Digest& version, std::u
   for (const Version& earlier : of_owner(owner)) {
     if (kept.size() < keep) kept.insert(earlier.snapshot->version);
   }
+  return all_but(version, pins,
+                 [&](const Version& one) { return kept.contains(one.snapshot->version); });
+}
+
+cache::PinTable::Filter LocalVersions::outdated_by_copy(const Digest& version,
+                                                        const Publication& copied, std::size_t keep,
+                                                        const cache::PinTable& pins) const {
+  const auto is_outdated = outdated_by(version, copied.owner, keep, pins);
+  return all_but(version, pins, [&](const Version& one) {
+    return !one.snapshot->follows_keep || one.rank >= copied.sequence ||
+           !is_outdated(one.snapshot->pin);
+  });
+}
+
+cache::PinTable::Filter LocalVersions::left_for(const Digest& version, const Publication& pinned,
+                                                const cache::PinTable& pins) const {
+  return all_but(version, pins, [&](const Version& one) {
+    return one.publication.owner == pinned.owner &&
+           (one.snapshot->follows_keep || one.rank >= pinned.sequence);
+  });
+}
+
+cache::PinTable::Filter LocalVersions::all_but(
+    const Digest& version, const cache::PinTable& pins,
+    const std::function<bool(const Version&)>& stays) const {
   std::set<Digest> roots{version};
   for (const Version& one : versions_) {
-    const bool is_fixed = pins.is_fixed(one.snapshot->pin, one.snapshot->files.front().digest);
-    if (is_fixed || kept.contains(one.snapshot->version)) roots.insert(one.snapshot->pin.root);
+    if (pinner_of(*one.snapshot, pins) == Pinner::version || stays(one))
+      roots.insert(one.snapshot->pin.root);
   }
   return [roots, name = name_](const cache::ImagePin& pin) {
     return pin.name == name && !roots.contains(pin.root);
   };
+}
+
+std::vector<SnapshotPtr> LocalVersions::spare(const cache::PinTable::Filter& outdated,
+                                              const cache::PinTable& pins) const {
+  std::vector<SnapshotPtr> found;
+  bool has_newer = false;
+  for (const Version& one : versions_) {
+    const Pinner pinner = pinner_of(*one.snapshot, pins);
+    if (has_newer && pinner == Pinner::publish && outdated(one.snapshot->pin))
+      found.insert(found.begin(), one.snapshot);
+    has_newer = has_newer || (pinner != Pinner::nobody && !one.is_selection());
+  }
+  return found;
 }
 
 cache::PinTable::Filter LocalVersions::pins_of(const std::string& version) const {

@@ -37,6 +37,7 @@ constexpr std::size_t volume_id_bytes = 16;
 constexpr mode_t closed_folder_mode = 0710;
 constexpr mode_t open_folder_mode = 0711;
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
+constexpr Duration tree_removal_wait_max = std::chrono::seconds(2);
 
 /// The result of a call that may never return.
 template <typename T>
@@ -147,6 +148,8 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
   table_.add(core_.now(), id, record, found, site ? *site : "");
   table_.set_ready(core_.now(), id);
   repairs_.restore_marks(id);
+  // A crash may have come between the change of a version's visibility and that of its tree.
+  if (!found.empty() && Publication::of(*found.front())) set_readers(id);
 }
 
 bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
@@ -171,16 +174,19 @@ void Mounts::remove_previous_trees() {
   for (const std::string& id : table_.take_ended_previous())
     post_task(content_.payload().ordered_workers(),
               [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
-  if (const std::uint64_t bytes = table_.take_returned_bytes(); bytes > 0) {
-    ++removal_count_;
-    spawn(executor_, report_removals(bytes));
-  }
+  if (const std::uint64_t bytes = table_.take_returned_bytes(); bytes > 0)
+    start_removal(content_.payload().ordered_workers(), [] { return true; }, bytes);
 }
 
-asio::awaitable<void> Mounts::report_removals(std::uint64_t bytes) {
-  const std::function<bool()> barrier = [] { return true; };
-  const asio::any_io_executor workers = content_.payload().ordered_workers();
-  co_await run_blocking(workers, barrier);
+void Mounts::start_removal(asio::any_io_executor threads, std::function<bool()> work,
+                           std::uint64_t bytes) {
+  ++removal_count_;
+  spawn(executor_, run_removal(std::move(threads), std::move(work), bytes));
+}
+
+asio::awaitable<void> Mounts::run_removal(asio::any_io_executor threads, std::function<bool()> work,
+                                          std::uint64_t bytes) {
+  co_await run_blocking(threads, work);
   core_.inventory().disk_deleted(bytes);
   --removal_count_;
   turns_.notify();
@@ -407,16 +413,18 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
   std::optional<std::string> successor;
   if (table_.previous().contains(id)) successor = table_.previous().at(id).successor;
   if (!successor) ended.push_back(id);
-  const std::function<bool()> job = [snapshots, ended, successor,
-                                     successor_file = folders_.successor_file_of(id),
-                                     store = folders_.store(), record = folders_.record_of(id),
-                                     directory = folders_.directory() + "/"] {
+  const std::function<bool()> end_record = [successor, record = folders_.record_of(id),
+                                            successor_file = folders_.successor_file_of(id)] {
     if (successor == "") {
       ::rename(record.c_str(), successor_file.c_str());
     } else if (successor) {
       static_cast<void>(write_file_atomically(successor_file, *successor, 0600));
     }
     ::unlink(record.c_str());
+    return true;
+  };
+  std::function<bool()> delete_files = [snapshots, ended, store = folders_.store(),
+                                        directory = folders_.directory() + "/"] {
     for (const std::string& folder : ended) VolumeTree::remove(directory + folder);
     // The files' times give the order of eviction after a restart.
     for (const SnapshotPtr& snapshot : snapshots) {
@@ -425,8 +433,12 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
     }
     return true;
   };
-  co_await run_blocking(folders_.ordered(), job);
-  core_.inventory().disk_deleted(bytes);
+  co_await run_blocking(folders_.ordered(), end_record);
+  // The mount has ended, so its caller does not wait for a large tree or a busy disk.
+  const bool is_only_one = removal_count_ == 0;
+  start_removal(folders_.threads(Pool::trees), std::move(delete_files), bytes);
+  const auto is_deleted = [this] { return removal_count_ == 0; };
+  if (is_only_one) co_await turns_.until(is_deleted, tree_removal_wait_max);
 }
 
 asio::awaitable<void> Mounts::release_unconfirmed(std::string id) {
@@ -523,15 +535,17 @@ asio::awaitable<void> Mounts::run_upkeep() {
 }
 
 void Mounts::follow_scope(const Snapshot& snapshot) {
-  for (const std::string& id : table_.follow_scope(snapshot)) {
-    post_task(folders_.ordered(), [tree = folders_.open_tree(id, all().at(id)),
-                                   directory = all().at(id).record.directory] {
-      if (!tree.set_readers())
-        logger(LogModule::cache)
-            .warn("cannot change who may read {}; unmount it", loggable(directory));
-    });
-  }
+  for (const std::string& id : table_.follow_scope(snapshot)) set_readers(id);
   remove_previous_trees();
+}
+
+void Mounts::set_readers(const std::string& id) {
+  post_task(folders_.ordered(), [tree = folders_.open_tree(id, all().at(id)),
+                                 directory = all().at(id).record.directory] {
+    if (!tree.set_readers())
+      logger(LogModule::cache)
+          .warn("cannot change who may read {}; unmount it", loggable(directory));
+  });
 }
 
 void Mounts::upkeep() {

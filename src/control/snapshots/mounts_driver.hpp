@@ -99,8 +99,12 @@ class Mounts {
   /// @return false if the folder is not that of a previous tree
   bool restore_previous(const std::string& id, Snapshots& snapshots);
   void remove_previous_trees();
-  /// Tells the inventory when the removals that are queued now have ended.
-  boost::asio::awaitable<void> report_removals(std::uint64_t bytes);
+  /// Runs `work` in the background, and then tells the inventory that the bytes have left the disk.
+  void start_removal(boost::asio::any_io_executor threads, std::function<bool()> work,
+                     std::uint64_t bytes);
+  boost::asio::awaitable<void> run_removal(boost::asio::any_io_executor threads,
+                                           std::function<bool()> work, std::uint64_t bytes);
+  void set_readers(const std::string& id);
   void restore(const std::string& id, const MountRecord& record, Snapshots& snapshots);
   boost::asio::awaitable<Created> create_alone(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request);
@@ -127,7 +131,7 @@ class Mounts {
   std::set<std::string> creating_;  ///< directories for which create() is running
   std::set<std::string> changing_;  ///< the same for change(); looks at them do not count
   DirectoryCalls looks_;            ///< belongs to the running sweep
-  std::size_t removal_count_ = 0;   ///< running calls of report_removals()
+  std::size_t removal_count_ = 0;   ///< running calls of run_removal()
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   VolumeFolders folders_;  ///< its threads end before `looks_`

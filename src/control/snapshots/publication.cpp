@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <span>
+
 namespace waggle::node {
 namespace {
 
@@ -15,6 +17,20 @@ std::optional<std::uint64_t> total_of(const Snapshot& snapshot, std::size_t inde
   unsigned long long total = 0;
   if (index >= words.size() || !mirror::parse_decimal(words[index], total)) return std::nullopt;
   return total;
+}
+
+/// In place of a blob's ETag.
+constexpr const char* file_blob_mark = "file";
+constexpr const char* bundle_blob_mark = "bundle";
+
+void describe_blobs(Snapshot& snapshot, const mirror::TreeManifest& shown) {
+  for (SnapshotEntry& blob : std::span(snapshot.files).subspan(1)) blob.etag = bundle_blob_mark;
+  for (const mirror::TreeEntry& entry : shown.entries) {
+    if (entry.size == 0) continue;
+    SnapshotEntry& blob = snapshot.files.at(1 + entry.blob);
+    blob.path = entry.path;
+    if (blob.digest == entry.digest) blob.etag = file_blob_mark;
+  }
 }
 
 }  // namespace
@@ -60,11 +76,6 @@ std::string Publication::refusal() const {
   return fmt::format("this name belongs to the user {}", owner);
 }
 
-content::Supply Publication::supply(const std::string& name) const {
-  return {content::Place::of(content::Protocol::object, content::Place::publication_server, name),
-          is_public ? content::Credential::none : content::Credential::caller};
-}
-
 Snapshot Publication::snapshot(const std::string& name, const Digest& version,
                                const mirror::TreeManifest& shown,
                                const content::Piece& shown_blob) const {
@@ -76,9 +87,7 @@ Snapshot Publication::snapshot(const std::string& name, const Digest& version,
                         fmt::format("{} {} {}", shown.file_count(), space.shared, space.own)});
   for (const mirror::TreeBlob& blob : shown.blobs)
     made.files.push_back({"", blob.whole.size, blob.whole.digest});
-  for (const mirror::TreeEntry& entry : shown.entries) {
-    if (entry.size > 0) made.files.at(1 + entry.blob).path = entry.path;
-  }
+  describe_blobs(made, shown);
   if (shown_blob != manifest) made.parts.push_back({"", manifest.size, manifest.digest});
   made.names[shared_name({name})] = made.names[shared_name({name, made.version})] = encode();
   return made;
@@ -90,6 +99,32 @@ SnapshotPtr with_visibility(Snapshot snapshot, bool is_public) {
   snapshot.scope = publication.encode().media_type;
   for (auto& [name, value] : snapshot.names) value = publication.encode();
   return std::make_shared<const Snapshot>(std::move(snapshot));
+}
+
+std::vector<Digest> own_blobs_of(const Snapshot& snapshot) {
+  std::vector blobs{Publication::of(snapshot).value().manifest.digest,
+                    snapshot.files.front().digest};
+  for (const SnapshotEntry& blob : snapshot.files) {
+    if (blob.etag == file_blob_mark) blobs.push_back(blob.digest);
+  }
+  return blobs;
+}
+
+bool needs_upgrade(const Snapshot& snapshot) {
+  return Publication::of(snapshot) && snapshot.files.size() > 1 &&
+         snapshot.files.back().etag.empty();
+}
+
+Snapshot upgraded(Snapshot snapshot, const mirror::TreeManifest& shown) {
+  if (snapshot.files.size() != 1 + shown.blobs.size()) return snapshot;
+  describe_blobs(snapshot, shown);
+  // 0.4.0 has not noted who made a pin. But only its `publish` has made the snapshot in the same
+  // step as the sequence number, which is a time.
+  const std::uint64_t step_ms = 5 + shown.entries.size() / 500;
+  if (!total_of(snapshot, 2) &&
+      snapshot.created_ms - Publication::of(snapshot)->sequence <= step_ms)
+    snapshot.follows_keep = true;
+  return snapshot;
 }
 
 std::uint64_t file_count_of(const Snapshot& snapshot) {

@@ -34,10 +34,12 @@ struct Publication {
   [[nodiscard]] bool is_readable_by(const ops::LocalCaller& caller) const {
     return is_public || caller.is_privileged || caller.uid == owner;
   }
+  /// nullopt: everybody.
+  [[nodiscard]] std::optional<std::uint32_t> sole_reader() const {
+    return is_public ? std::nullopt : std::optional(owner);
+  }
   /// Says whose the name is.
   [[nodiscard]] std::string refusal() const;
-  /// Keeps the blobs of a private publication from the callers of all ports.
-  [[nodiscard]] content::Supply supply(const std::string& name) const;
   /// Its first file is the manifest that a mount shows, and the others are that manifest's blobs.
   /// @param shown, shown_blob  the whole manifest, or a selection
   [[nodiscard]] Snapshot snapshot(const std::string& name, const Digest& version,
@@ -47,6 +49,14 @@ struct Publication {
 
 /// @pre it is the snapshot of a publication
 [[nodiscard]] SnapshotPtr with_visibility(Snapshot snapshot, bool is_public);
+/// The blobs that consist of nothing but this version: its manifests, and its files that are blobs.
+/// A bundle or a delta may also tell of an earlier version. @pre it is the snapshot of a
+/// publication
+[[nodiscard]] std::vector<Digest> own_blobs_of(const Snapshot& snapshot);
+/// True if a release before 0.6.0 has written this publication's snapshot.
+[[nodiscard]] bool needs_upgrade(const Snapshot& snapshot);
+/// Adds what that release has not stored. @param shown  the manifest that is its first file
+[[nodiscard]] Snapshot upgraded(Snapshot snapshot, const mirror::TreeManifest& shown);
 /// As users count them.
 [[nodiscard]] std::uint64_t file_count_of(const Snapshot& snapshot);
 [[nodiscard]] TreeSpace tree_space_of(const Snapshot& snapshot);

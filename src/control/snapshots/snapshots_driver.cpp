@@ -5,6 +5,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "control/snapshots/local_versions.hpp"
+#include "control/snapshots/volume_tree_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/offline/stored_listings_driver.hpp"
 #include "mirror/oci/image.hpp"
@@ -14,7 +15,10 @@
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <utility>
 
@@ -36,6 +40,12 @@ ClusterLookups::Names tag_names_of(const cache::ImagePin& pin, const Inventory& 
 
 }  // namespace
 
+bool close_to_users(const std::string& data_dir) {
+  return std::ranges::all_of(
+      std::array{"/blobs", "/partial", "/midstates", "/pins"},
+      [&data_dir](const char* folder) { return ::chmod((data_dir + folder).c_str(), 0700) == 0; });
+}
+
 Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
                      Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups)
     : disk_(strand_of(disk)),
@@ -49,6 +59,12 @@ SnapshotPtr Snapshots::load_file(const std::string& path) {
   const auto text = read_file(path, file_bytes_max, PipeTimeouts{});
   auto snapshot = text ? Snapshot::decode(*text) : std::nullopt;
   if (!snapshot) return nullptr;
+  if (needs_upgrade(*snapshot)) {
+    const auto shown =
+        read_stored_manifest(cache::StorePaths(data_dir()), snapshot->files.front().digest);
+    if (shown) snapshot = upgraded(*std::move(snapshot), *shown);
+    if (shown) static_cast<void>(write_file_atomically(path, snapshot->encode(), 0600));
+  }
   const std::string id = snapshot->id();
   return snapshots_[id] = std::make_shared<const Snapshot>(*std::move(snapshot));
 }
@@ -66,6 +82,7 @@ void Snapshots::load() {
               file->path().string());
     }
   }
+  if (!LocalVersions::by_name(snapshots_).empty()) static_cast<void>(close_to_users(data_dir()));
 }
 
 void Snapshots::add(const SnapshotPtr& snapshot) {

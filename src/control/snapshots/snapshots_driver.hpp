@@ -19,6 +19,10 @@ namespace waggle::node {
 class ClusterLookups;
 class Inventory;
 
+/// Keeps other users out of the cache's directories, because any publication's blobs may have bytes
+/// of a version that is private or removed. Blocks.
+[[nodiscard]] bool close_to_users(const std::string& data_dir);
+
 /// A snapshot holds no blob: pins and mounts do. All calls on the executor's thread.
 class Snapshots {
  public:
@@ -75,6 +79,7 @@ class Snapshots {
 
  private:
   void mark_superseded();
+  [[nodiscard]] std::string data_dir() const { return directory_.substr(0, directory_.rfind('/')); }
   /// Oldest first.
   [[nodiscard]] std::vector<SnapshotPtr> by_age() const;
 

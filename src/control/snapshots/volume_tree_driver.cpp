@@ -29,16 +29,19 @@ constexpr std::size_t files_per_batch = 16;
 
 }  // namespace
 
+std::optional<mirror::TreeManifest> read_stored_manifest(const cache::StorePaths& store,
+                                                         const Digest& digest) {
+  const auto text = read_file(store.blob(digest), mirror::TreeManifest::bytes_max);
+  if (!text || sha256_of(as_bytes(*text)) != digest) return std::nullopt;
+  return mirror::TreeManifest::decode(*text);
+}
+
 VolumeLayout VolumeTree::read_layout() const {
   using mirror::StoredListing;
   VolumeLayout layout;
   for (const SnapshotPtr& snapshot : snapshots_) {
     if (Publication::of(*snapshot)) {
-      const Digest& digest = snapshot->files.front().digest;
-      const auto text = read_file(store_.blob(digest), mirror::TreeManifest::bytes_max);
-      const auto manifest = text && sha256_of(as_bytes(*text)) == digest
-                                ? mirror::TreeManifest::decode(*text)
-                                : std::nullopt;
+      const auto manifest = read_stored_manifest(store_, snapshot->files.front().digest);
       if (manifest) layout.add_tree(*manifest);
       if (!manifest) layout.problem = "its manifest is damaged; run the command again";
       continue;

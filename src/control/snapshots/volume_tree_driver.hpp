@@ -6,6 +6,7 @@
 #include "cache/store_paths.hpp"
 #include "control/snapshots/volume_files_driver.hpp"
 #include "control/snapshots/volume_layout.hpp"
+#include "trees/tree_manifest.hpp"
 
 #include <functional>
 #include <map>
@@ -14,6 +15,10 @@
 #include <utility>
 
 namespace waggle::node {
+
+/// nullopt if the cache has no sound copy. Blocks.
+[[nodiscard]] std::optional<mirror::TreeManifest> read_stored_manifest(
+    const cache::StorePaths& store, const Digest& digest);
 
 class VolumeTree {
  public:

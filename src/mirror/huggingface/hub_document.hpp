@@ -9,6 +9,12 @@
 
 namespace waggle::mirror {
 
+/// With this, a request for a revision is treated as that of `waggle mount`: the Hub is asked, and
+/// gets more time.
+inline constexpr const char* command_header = "x-waggle-command";
+/// Marks a document that stands in for the Hub's answer.
+inline constexpr const char* last_known_header = "x-waggle-last-known";
+
 /// Larger answers of the API are proxied.
 inline constexpr std::uint64_t hub_document_bytes_max = 32 * 1024 * 1024;
 

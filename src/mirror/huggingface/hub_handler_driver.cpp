@@ -70,7 +70,11 @@ class HubExchange final : private HubReply {
 
  private:
   asio::awaitable<void> serve_document() {
-    const auto answer = co_await hub_.document(route_, caller_, hub_patience);
+    const bool is_command =
+        route_.kind == HubRoute::Kind::info && exchange_.request().header(command_header) == "true";
+    auto asking = is_command ? hub_.current_info(route_, caller_, hub_patience, true)
+                             : hub_.document(route_, caller_, hub_patience);
+    const auto answer = co_await std::move(asking);
     if (!answer &&
         (answer.error() == MirrorError::too_large || answer.error() == MirrorError::rejected))
       co_return co_await proxy(false);
@@ -86,6 +90,7 @@ class HubExchange final : private HubReply {
     headers.emplace_back("Vary", PublicAddress::varies_with);
     headers.emplace_back("Content-Type", "application/json; charset=utf-8");
     headers.emplace_back("X-Waggle-Source", to_text(answer->source));
+    if (answer->is_last_known) headers.emplace_back(last_known_header, "true");
     if (!document.next_page.empty())
       headers.emplace_back("Link", "<" + address().url() + document.next_page + ">; rel=\"next\"");
     const XetOffer offer = xet_.offer(exchange_.request(), config_, answer->is_last_known);

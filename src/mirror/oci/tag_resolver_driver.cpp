@@ -196,13 +196,8 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   const std::string name = cluster_name_of(lookup.request);
   const content::NamedBlob value{tag.digest, tag.size, tag.media_type};
   // A tag may move back to an older image, and only this says so after a restart of all nodes.
-  if (config_.tags == TagMode::upstream && !config_.lookups->versions(name).empty()) {
-    constexpr auto on_disk = content::SharedLookups::Reach::node;
-    if (now_known && now_known->digest != tag.digest)
-      config_.lookups->keep(name, {tag.digest, tag.size, ""},
-                            on_disk);  // so that its time is renewed
-    config_.lookups->keep(name, value, on_disk);
-  }
+  if (config_.tags == TagMode::upstream && !config_.lookups->versions(name).empty())
+    config_.lookups->keep(name, value, content::SharedLookups::Reach::node);
   names_.publish(name, value);
 }
 

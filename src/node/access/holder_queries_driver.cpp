@@ -74,9 +74,7 @@ std::size_t HolderQueries::ask_next_holders(const Query& query) {
 void HolderQueries::answer(const NodeId& to, ProvenanceMessage question) {
   ProvenanceMessage reply = std::move(question);
   reply.kind = ProvenanceMessage::Kind::answer;
-  reply.suppliers = store_.of(reply.digest).suppliers();
-  for (Supplier& supplier : reply.suppliers)
-    supplier.audience = supplier.audience_under(store_.policy());
+  reply.suppliers = store_.suppliers_to_tell(reply.digest);
   // If not all fit, those that decide the asker's read must.
   std::ranges::stable_partition(reply.suppliers, [&](const Supplier& supplier) {
     return supplier.audience != Audience::place || supplier.place.key() == reply.place_key;
@@ -87,7 +85,7 @@ void HolderQueries::answer(const NodeId& to, ProvenanceMessage question) {
 void HolderQueries::take_answer(const NodeId& from, const ProvenanceMessage& answer) {
   const auto [first, end] = queries_.equal_range(answer.digest);
   if (first == end) return;
-  for (const Supplier& supplier : answer.suppliers) store_.add(answer.digest, supplier);
+  for (const Supplier& supplier : answer.suppliers) store_.add_told(answer.digest, supplier);
   for (auto entry = first; entry != end; ++entry) {
     Query& query = *entry->second;
     if (query.question.place_key != answer.place_key) continue;

@@ -24,9 +24,16 @@ struct Supplier {
   bool operator==(const Supplier&) const = default;
 
   [[nodiscard]] static Supplier of(content::Supply supply, const content::AccessPolicy& policy);
+  /// Of a blob that a public version shows, or else of one that no port gives to any caller.
+  [[nodiscard]] static Supplier of_publication(content::Place place, bool is_open) {
+    return {std::move(place), is_open ? content::Credential::none : content::Credential::caller,
+            is_open ? Audience::everybody : Audience::place};
+  }
+  [[nodiscard]] bool is_publication() const {
+    return place.server == content::Place::publication_server;
+  }
   [[nodiscard]] bool is_private_publication() const {
-    return place.server == content::Place::publication_server &&
-           credential == content::Credential::caller;
+    return is_publication() && credential == content::Credential::caller;
   }
   /// A setting of `challenge` also covers what came in earlier.
   [[nodiscard]] Audience audience_under(const content::AccessPolicy& policy) const {

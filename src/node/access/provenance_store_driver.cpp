@@ -10,6 +10,8 @@
 namespace waggle::node {
 namespace {
 
+constexpr Duration lent_time_min = std::chrono::milliseconds(500);
+
 /// Nodes of gossip protocol 3 serve a blob with this mark only on the Hub port. They read the
 /// protocol from the value's size; this node only asks whether the name exists.
 struct HubMark {
@@ -31,7 +33,7 @@ ProvenanceStore::ProvenanceStore(StateWriter& writer, CoreLoop& core,
                 "loses the record of where new blobs came from"},
                [this] { return table_.snapshot(); }) {
   const auto found = [this](const Digest& digest, const Supplier& supplier) {
-    table_.add(TimePoint{}, digest, supplier);
+    table_.add(TimePoint{}, digest, own_view(digest, supplier));
   };
   const auto loaded =
       journal_.load([&](ByteView file) { return decode_provenance_journal(file, found) == 0; });
@@ -53,7 +55,15 @@ const Provenance& ProvenanceStore::of(const Digest& digest) const {
   return core_.inventory().other_store().contains(digest) ? image : unknown;
 }
 
-void ProvenanceStore::add(const Digest& digest, const Supplier& supplier) {
+Supplier ProvenanceStore::own_view(const Digest& digest, const Supplier& supplier) const {
+  if (!supplier.is_publication()) return supplier;
+  const auto open = open_.find(supplier.place.name);
+  return Supplier::of_publication(supplier.place,
+                                  open != open_.end() && open->second.contains(digest));
+}
+
+void ProvenanceStore::add(const Digest& digest, const Supplier& given) {
+  const Supplier supplier = own_view(digest, given);
   if (!table_.add(core_.now(), digest, supplier)) return;
   // Only here would the loss of a record open the blob.
   const bool must_sync =
@@ -68,11 +78,40 @@ void ProvenanceStore::add(const Digest& digest, content::Supply supply) {
   lookups_.keep(HubMark::name(digest), HubMark::value(), content::SharedLookups::Reach::cluster);
 }
 
-void ProvenanceStore::replace(const std::set<Digest>& blobs, content::Supply supply) {
-  const Supplier supplier = Supplier::of(std::move(supply), settings_.policy);
-  if (std::ranges::count_if(blobs,
-                            [&](const Digest& blob) { return table_.replace(blob, supplier); }) > 0)
-    journal_.rewrite();
+void ProvenanceStore::add_told(const Digest& digest, const Supplier& supplier) {
+  add(digest, supplier);
+  if (supplier.is_publication() && supplier.audience == Audience::everybody &&
+      table_.replace(digest, supplier))
+    lent_.push_back({digest, supplier.place, core_.now()});
+}
+
+std::vector<Supplier> ProvenanceStore::suppliers_to_tell(const Digest& digest) const {
+  std::vector<Supplier> suppliers = of(digest).suppliers();
+  for (Supplier& supplier : suppliers) {
+    supplier = own_view(digest, supplier);
+    supplier.audience = supplier.audience_under(settings_.policy);
+  }
+  return suppliers;
+}
+
+void ProvenanceStore::open_publication(const std::string& name, std::set<Digest> blobs) {
+  const content::Place place = content::Place::of_publication(name);
+  std::set<Digest>& open = open_[place.name];
+  for (const Digest& blob : open) {
+    if (!blobs.contains(blob)) table_.replace(blob, Supplier::of_publication(place, false));
+  }
+  for (const Digest& blob : blobs) {
+    if (!open.contains(blob)) table_.replace(blob, Supplier::of_publication(place, true));
+  }
+  open = std::move(blobs);
+  if (open.empty()) open_.erase(place.name);
+}
+
+std::vector<std::string> ProvenanceStore::open_publications() const {
+  std::vector<std::string> names;
+  names.reserve(open_.size());
+  for (const auto& [name, blobs] : open_) names.push_back(name);
+  return names;
 }
 
 bool ProvenanceStore::is_marked(const Digest& digest) const {
@@ -89,6 +128,10 @@ void ProvenanceStore::adopt_marks() {
 }
 
 void ProvenanceStore::upkeep() {
+  for (; !lent_.empty() && core_.now() - lent_.front().since >= lent_time_min; lent_.pop_front()) {
+    const Lent& lent = lent_.front();
+    table_.replace(lent.digest, own_view(lent.digest, {lent.place}));
+  }
   const Inventory& inventory = core_.inventory();
   const auto has_bytes = [&inventory](const Digest& digest) {
     return !inventory.catalog().copies_of(digest).empty() || inventory.size_here(digest);

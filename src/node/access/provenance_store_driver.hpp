@@ -6,6 +6,8 @@
 #include "node/access/provenance_table.hpp"
 #include "node/system/journal_driver.hpp"
 
+#include <deque>
+#include <map>
 #include <set>
 #include <string>
 
@@ -34,8 +36,16 @@ class ProvenanceStore {
   void add(const Digest& digest, const Supplier& supplier);
   /// The place has delivered the blob, under the present settings.
   void add(const Digest& digest, content::Supply supply);
-  /// The place has changed who may read these blobs.
-  void replace(const std::set<Digest>& blobs, content::Supply supply);
+  /// A holder has named this supplier.
+  void add_told(const Digest& digest, const Supplier& supplier);
+  /// What this node may tell others.
+  [[nodiscard]] std::vector<Supplier> suppliers_to_tell(const Digest& digest) const;
+
+  // A publication's blobs are recorded as closed, because a version can be removed or made private.
+  /// Opens exactly these blobs of a publication, until the next call or restart.
+  void open_publication(const std::string& name, std::set<Digest> blobs);
+  /// Those that have open blobs.
+  [[nodiscard]] std::vector<std::string> open_publications() const;
 
   /// Turns the marks that gossip protocol 3 keeps in the name journal into records.
   /// @pre the cache has been scanned
@@ -44,13 +54,24 @@ class ProvenanceStore {
   void upkeep();
 
  private:
+  /// A blob that is open on a holder's word, for the read that has asked.
+  struct Lent {
+    Digest digest;
+    content::Place place;
+    TimePoint since;
+  };
+
   [[nodiscard]] bool is_marked(const Digest& digest) const;
+  /// The supplier as this node's own versions justify it.
+  [[nodiscard]] Supplier own_view(const Digest& digest, const Supplier& supplier) const;
 
   CoreLoop& core_;
   content::SharedLookups& lookups_;
   Settings settings_;
   ProvenanceTable table_;
-  Provenance marked_;  ///< what a mark means
+  std::map<std::string, std::set<Digest>> open_;  ///< by the publication's name
+  std::deque<Lent> lent_;                         ///< oldest first
+  Provenance marked_;                             ///< what a mark means
   Journal journal_;
 };
 

@@ -23,7 +23,7 @@ class ProvenanceTable {
   [[nodiscard]] const Provenance* find(const Digest& digest) const;
   /// @return true if the record has changed
   bool add(TimePoint now, const Digest& digest, const Supplier& supplier);
-  /// See Provenance::replace(). After a change, the caller rewrites the journal.
+  /// See Provenance::replace(). It is not journaled.
   bool replace(const Digest& digest, const Supplier& supplier) {
     const auto found = entries_.find(digest);
     return found != entries_.end() && found->second.provenance.replace(supplier);

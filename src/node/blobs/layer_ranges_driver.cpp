@@ -2,6 +2,7 @@
 #include "node/blobs/layer_ranges_driver.hpp"
 
 #include "base/container_reads.hpp"
+#include "base/io/async_driver.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/spliced_request_driver.hpp"
 
@@ -14,7 +15,6 @@ using mirror::MirrorError;
 
 /// Then the swarm takes over, which repeats a request that hangs.
 constexpr Duration probe_time_max = std::chrono::seconds(3);
-constexpr std::string_view refuted_mark = "refuted";
 /// A layer is not prefetched at the cost of what was used within this time, such as its own ranges.
 constexpr Duration recent_use = std::chrono::hours(1);
 constexpr Duration room_check_period = std::chrono::seconds(10);
@@ -174,14 +174,13 @@ void LayerRanges::refute(const Digest& digest, const std::string& origin_id) {
                           ? recorded_size(key.second)
                           : std::nullopt;
     if (size)
-      deps_.lookups.keep(key.second, {digest, *size, std::string(refuted_mark)},
-                         content::SharedLookups::Reach::cluster);
+      deps_.lookups.refute(content::Refuted::ranges, key.second, {digest, *size, {}},
+                           unix_now_ms());
   }
 }
 
 bool LayerRanges::is_refuted(const std::string& name) const {
-  const auto named = deps_.lookups.last(name);
-  return named && named->media_type == refuted_mark;
+  return deps_.lookups.refuted_at(content::Refuted::ranges, name).has_value();
 }
 
 // A swarm that began empty after the refutation has none.
@@ -221,7 +220,14 @@ std::optional<std::uint64_t> LayerRanges::recorded_size(const std::string& name)
 
 LayerRanges::Layer& LayerRanges::layer_of(const content::BlobRef& blob) {
   const std::pair key(blob.digest, layer_name(blob));
-  if (layers_.size() >= layers_max && !layers_.contains(key)) layers_.clear();
+  if (layers_.size() >= forget_at_count_ && !layers_.contains(key)) {
+    // refute() needs the layers that a swarm is proving.
+    std::erase_if(layers_, [this](const auto& entry) {
+      return !deps_.distributor.exchange().find(
+          transfer::SwarmKey{entry.first.first, entry.second.origin_id}.tag());
+    });
+    forget_at_count_ = layers_.size() + layers_max;
+  }
   return layers_[key];
 }
 

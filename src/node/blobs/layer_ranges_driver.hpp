@@ -52,6 +52,10 @@ class LayerRanges {
   /// the result then reads through `open(has_size)`.
   [[nodiscard]] std::unique_ptr<content::BlobReader> probe(
       const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>(bool)> open);
+  /// The swarm of this origin may take the layer's records, so its failure refutes them.
+  void watch(const content::BlobRef& blob, const std::string& origin_id) {
+    layer_of(blob).origin_id = origin_id;
+  }
   /// See FetchTarget::splice.
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
       const content::BlobRef& blob, const mirror::ByteRange& chunks) const;
@@ -64,7 +68,7 @@ class LayerRanges {
                                         const std::string& origin_id) const;
 
  private:
-  /// Beyond this the table starts over, and older records stay until they are evicted.
+  /// Beyond this the layers without a swarm are forgotten. Their records stay until eviction.
   static constexpr std::size_t layers_max = 1024;
   struct Layer {
     ReadRuns runs;
@@ -86,6 +90,7 @@ class LayerRanges {
   boost::asio::any_io_executor executor_;
   Deps deps_;
   std::map<std::pair<Digest, std::string>, Layer> layers_;  ///< by digest and RangeSource::name
+  std::size_t forget_at_count_ = layers_max;
 };
 
 }  // namespace waggle::node

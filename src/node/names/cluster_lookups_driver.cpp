@@ -30,11 +30,13 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
     : core_(core),
       table_(table),
       pins_(table.records(), core.distributor().self()),
+      facts_(table.records()),
       id_key_(IdKey::for_cluster(settings.cluster_name)),
       is_shared_(settings.is_shared),
       kept_(writer, settings.journal_path, limits::names_per_origin_max),
       kept_segments_(writer, settings.journal_path + "-segments", segment_names_max),
       kept_logins_(writer, settings.journal_path + "-logins", login_names_max),
+      refuted_(writer, settings.journal_path + "-refuted", refuted_downloads_max),
       timer_(executor, asio::steady_timer::time_point::max()) {
   if (kept_logins_.all().empty()) adopt_logins();
   core_.on_app(AppKind::lookups, [this](const NodeId& from, ByteView payload) {
@@ -92,8 +94,11 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
   const auto known = names.all().find(kept.key);
   const bool is_new = known == names.all().end() || known->second.value != value;
-  if (is_new && reach != Reach::index) names.insert(kept);
   const bool is_segment = &names == &kept_segments_;
+  // A name may return to a value, which then has to outrank the one between on other nodes' disks.
+  const bool is_back =
+      !is_new && !is_segment && is_shared_ && indexed(kept.key).value_or(value) != value;
+  if ((is_new || is_back) && reach != Reach::index) names.insert(kept);
   if (is_segment && segment_kept_ && (is_new || reach == Reach::cluster)) segment_kept_(kept.key);
   if (is_segment && !core_.inventory().announces_parts()) return;
   if (is_shared_ && reach != Reach::node && indexed(kept.key) != value) announce(kept);
@@ -106,29 +111,62 @@ void ClusterLookups::announce_pause() {
     keep(name, value, Reach::index);
 }
 
-// The index has the refusal too, for members of 0.4.0 and until the record is written.
-void ClusterLookups::set_refused(std::string_view name, bool refuses, bool is_lasting) {
-  SharedLookups::set_refused(name, refuses, is_lasting);
-  const NameRecords records = table_.records();
-  const std::string key = NameRecords::hashed(name);
-  if ((refuses && !is_lasting) ||
-      (table_.is_current() && records.contains(RecordKind::refusal, key) == refuses))
+void ClusterLookups::upkeep() {
+  if (table_.is_current() && !table_.is_failing()) facts_.written();
+  const gossip::Gossip& gossip = core_.distributor().gossip();
+  if (!is_shared_ || std::exchange(followed_count_, gossip.name_write_count()) == followed_count_)
     return;
-  if (refuses && records.count(RecordKind::refusal) >= NameRecords::refusals_max) {
-    if (!std::exchange(has_told_full_, true))
-      logger(LogModule::cache)
-          .warn("the cluster has the limit of {} refusals of the Hub; further ones can be evicted",
-                NameRecords::refusals_max);
-    return;
+  std::vector<KeptName> renewed;
+  for (const auto& [key, name] : kept_.all()) {
+    const std::uint64_t observed_ms = gossip.name_clock_ms(key);
+    if (const auto value = observed_ms > name.observed_ms ? indexed(key) : std::nullopt)
+      renewed.push_back({key, observed_ms, *value});
   }
-  table_.change({{RecordKind::refusal, key, refuses ? std::optional(Bytes()) : std::nullopt}});
+  for (const KeptName& name : renewed) kept_.insert(name);
 }
 
+void ClusterLookups::record_fact(const std::optional<NameChanges>& changes) {
+  if (changes) return table_.change(*changes);
+  if (std::exchange(has_told_full_, true)) return;
+  logger(LogModule::cache)
+      .warn("the cluster has the limit of {} refusals or refutations; further ones can be evicted",
+            NameRecords::refusals_max);
+}
+
+void ClusterLookups::set_refused(std::string_view name, bool refuses, bool is_lasting) {
+  SharedLookups::set_refused(name, refuses, is_lasting);
+  if (is_lasting || facts_.refusal(name)) record_fact(facts_.set_refused(name, refuses));
+}
+
+// The older table has the hints, and the refusals of members that write no records.
 bool ClusterLookups::is_refused(std::string_view name) const {
-  const NameRecords records = table_.records();
-  return SharedLookups::is_refused(name) ||
-         (records.count(RecordKind::refusal) > 0 &&
-          records.contains(RecordKind::refusal, NameRecords::hashed(name)));
+  const auto recorded = facts_.refusal(name);
+  if (recorded && (*recorded || !table_.has_old_members())) return *recorded;
+  return SharedLookups::is_refused(name);
+}
+
+void ClusterLookups::refute(content::Refuted what, std::string_view name, content::NamedBlob blob,
+                            std::uint64_t time_ms) {
+  if (what != content::Refuted::download) SharedLookups::refute(what, name, blob, time_ms);
+  record_refutation(what, name, time_ms);
+}
+
+void ClusterLookups::record_refutation(content::Refuted what, std::string_view name,
+                                       std::uint64_t time_ms) {
+  if (is_shared_ && what != content::Refuted::download)
+    return record_fact(facts_.refute(name, time_ms));
+  refuted_.insert({key_of(name), time_ms, {}}, true);
+}
+
+std::optional<std::uint64_t> ClusterLookups::refuted_at(content::Refuted what,
+                                                        std::string_view name) {
+  const auto own = refuted_.all().find(key_of(name));
+  auto time_ms =
+      own != refuted_.all().end() ? std::optional(own->second.observed_ms) : std::nullopt;
+  if (what != content::Refuted::download) time_ms = std::max(time_ms, facts_.refutation(name));
+  const auto older = SharedLookups::refuted_at(what, name);
+  if (older > time_ms) record_refutation(what, name, *older);
+  return std::max(time_ms, older);
 }
 
 std::string ClusterLookups::last_pin_name(std::string_view name) {
@@ -174,8 +212,7 @@ void ClusterLookups::hold(Names names, const Versions& versions,
     const auto value = last(name);
     if (value) keep(name, *value, value->size > 0 ? Reach::cluster : Reach::node);
     // A refusal that 0.4.0 has noted gets its record.
-    if (value && value->size > 0 && table_.is_current() &&
-        !table_.records().last_tombstone(RecordKind::refusal, NameRecords::hashed(name)))
+    if (value && value->size > 0 && table_.is_current() && !facts_.refusal(name))
       set_refused(name, true, true);
     if (is_shared_) keys.push_back(key_of(name));
   }

@@ -7,6 +7,7 @@
 #include "node/names/kept_names_driver.hpp"
 #include "node/names/lookup_asker.hpp"
 #include "node/names/lookup_registrar.hpp"
+#include "node/names/name_facts.hpp"
 #include "node/names/pin_records.hpp"
 #include "node/names/pin_slots.hpp"
 
@@ -30,6 +31,7 @@ class ClusterLookups final : public content::SharedLookups {
   /// 2 TiB of full segments. Up to twice as many are in memory, at 200 bytes each.
   static constexpr std::size_t segment_names_max = 262'144;
   static constexpr std::size_t login_names_max = 262'144;
+  static constexpr std::size_t refuted_downloads_max = 262'144;
 
   struct Settings {
     std::string cluster_name;
@@ -52,6 +54,10 @@ class ClusterLookups final : public content::SharedLookups {
   [[nodiscard]] std::vector<content::HeldVersion> versions(std::string_view name) const override;
   void set_refused(std::string_view name, bool refuses, bool is_lasting) override;
   [[nodiscard]] bool is_refused(std::string_view name) const override;
+  void refute(content::Refuted what, std::string_view name, content::NamedBlob blob,
+              std::uint64_t time_ms) override;
+  [[nodiscard]] std::optional<std::uint64_t> refuted_at(content::Refuted what,
+                                                        std::string_view name) override;
 
   using Names = std::map<std::string, content::NamedBlob, std::less<>>;
   using Versions = PinRecords::Pins;
@@ -66,6 +72,9 @@ class ClusterLookups final : public content::SharedLookups {
   void pin(const std::string& name, const content::NamedBlob& root);
   /// Tells the members whether this node is paused, unless they know it.
   void announce_pause();
+  /// Renews the names on disk that the cluster has observed anew, so that a restart of all nodes
+  /// brings no older value back.
+  void upkeep();
 
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
   [[nodiscard]] const KeptNames& segments() const { return kept_segments_; }
@@ -75,6 +84,9 @@ class ClusterLookups final : public content::SharedLookups {
  private:
   using Slots = std::map<std::string, PinnedValue, std::less<>>;
 
+  /// @param changes  nullopt: the table is at its limit
+  void record_fact(const std::optional<NameChanges>& changes);
+  void record_refutation(content::Refuted what, std::string_view name, std::uint64_t time_ms);
   void record_pins(const Versions& versions);
   /// Copies the logins that release 0.4.0 has kept among the other names.
   void adopt_logins();
@@ -99,12 +111,15 @@ class ClusterLookups final : public content::SharedLookups {
   CoreLoop& core_;
   NameTable& table_;
   PinRecords pins_;
+  NameFacts facts_;
   IdKey id_key_;
   bool is_shared_;
   bool has_told_full_ = false;
   KeptNames kept_;
   KeptNames kept_segments_;
   KeptNames kept_logins_;
+  KeptNames refuted_;                 ///< what only this node needs to know
+  std::uint64_t followed_count_ = 0;  ///< the index's writes at the last upkeep()
   std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
   Slots slots_;  ///< by the name of the first slot

@@ -10,7 +10,8 @@ namespace waggle::node {
 namespace {
 
 std::string_view space_of_kind(RecordKind kind) {
-  constexpr std::array spaces{"/versions", "/removals", "/pins", "/refusals"};
+  constexpr std::array spaces{"/versions", "/removals", "/pins",       "/refusals",
+                              "/access",   "/unpins",   "/refutations"};
   return spaces.at(static_cast<std::size_t>(kind));
 }
 
@@ -81,6 +82,12 @@ bool NameRecords::contains(RecordKind kind, std::string_view key) const {
   return table_->objects().contains(objects::make_name(space_of_kind(kind), key));
 }
 
+std::optional<ByteView> NameRecords::find(RecordKind kind, std::string_view key) const {
+  const auto found = table_->objects().find(objects::make_name(space_of_kind(kind), key));
+  if (found == table_->objects().end()) return std::nullopt;
+  return as_bytes(found->second->object->inline_bytes);
+}
+
 std::optional<std::string_view> NameRecords::last_tombstone(RecordKind kind,
                                                             std::string_view prefix) const {
   const std::string first = objects::make_name(space_of_kind(kind), prefix);
@@ -94,6 +101,15 @@ std::optional<std::string_view> NameRecords::last_tombstone(RecordKind kind,
 std::size_t NameRecords::count(RecordKind kind) const {
   const auto space = table_->spaces().find(space_of_kind(kind));
   return space == table_->spaces().end() ? 0 : space->second.objects;
+}
+
+std::vector<std::pair<std::string, std::size_t>> NameRecords::counts() const {
+  std::vector<std::pair<std::string, std::size_t>> counts;
+  for (const RecordKind kind : {RecordKind::version, RecordKind::pin, RecordKind::refusal,
+                                RecordKind::unpin, RecordKind::refutation})
+    counts.emplace_back(space_of_kind(kind).substr(1), count(kind));
+  counts.emplace_back("tombstones", table_->entries().size() - table_->objects().size());
+  return counts;
 }
 
 }  // namespace waggle::node

@@ -12,7 +12,7 @@
 
 namespace waggle::node {
 
-enum class RecordKind : std::uint8_t { version, removal, pin, refusal };
+enum class RecordKind : std::uint8_t { version, removal, pin, refusal, access, unpin, refutation };
 
 struct NameChange {
   RecordKind kind;
@@ -27,6 +27,8 @@ class NameRecords {
   static constexpr std::size_t versions_max = 131'072;
   static constexpr std::size_t pins_max = 65'536;
   static constexpr std::size_t refusals_max = 65'536;
+  static constexpr std::size_t refutations_max = 65'536;
+  static constexpr std::size_t unpins_max = 4096;
   static constexpr std::size_t tombstones_max = 262'144;
 
   /// @param table  must outlive the object
@@ -49,10 +51,16 @@ class NameRecords {
   void scan(RecordKind kind, std::string_view prefix,
             const std::function<void(std::string_view key, ByteView value)>& visit) const;
   [[nodiscard]] bool contains(RecordKind kind, std::string_view key) const;
+  /// nullopt if there is no record, or only a tombstone.
+  [[nodiscard]] std::optional<ByteView> find(RecordKind kind, std::string_view key) const;
   /// The rest of the greatest key with this prefix, if that is a tombstone.
   [[nodiscard]] std::optional<std::string_view> last_tombstone(RecordKind kind,
                                                                std::string_view prefix) const;
   [[nodiscard]] std::size_t count(RecordKind kind) const;
+  /// The records of each kind that has values, and the tombstones of all kinds.
+  [[nodiscard]] std::vector<std::pair<std::string, std::size_t>> counts() const;
+  /// Changes with every record.
+  [[nodiscard]] std::uint64_t hash() const { return table_->root_hash(); }
 
  private:
   const objects::RecordTable* table_;

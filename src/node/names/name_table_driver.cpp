@@ -35,6 +35,13 @@ bool NameTable::has_old_members() const {
   });
 }
 
+bool NameTable::has_caught_up() const {
+  return is_synced() && !core().is_comparing() &&
+         std::ranges::all_of(loop_.distributor().gossip().live(), [this](const NodeId& node) {
+           return find_able(node) == nullptr || core().roster().is_live(node);
+         });
+}
+
 void NameTable::change(const NameChanges& changes) {
   if (changes.empty()) return;
   open_writes_.insert(++write_count_);
@@ -60,7 +67,8 @@ boost::asio::awaitable<bool> NameTable::written() {
 }
 
 void NameTable::after_input() {
-  const std::pair state(is_synced(), core().table().root_hash());
+  const std::tuple state(is_synced(), core().is_comparing(), core().roster().size(),
+                         records().hash());
   if (std::exchange(notified_, state) != state) loop_.waits().notify();
 }
 

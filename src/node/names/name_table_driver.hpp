@@ -20,6 +20,10 @@ class NameTable final : public TableHost {
   [[nodiscard]] bool is_synced() const { return core().is_synced(); }
   /// True if records() also shows all changes of this node.
   [[nodiscard]] bool is_current() const { return is_synced() && open_writes_.empty(); }
+  /// True if it has been compared with the members that have returned so far.
+  [[nodiscard]] bool has_caught_up() const;
+  /// True if the latest change could not be stored.
+  [[nodiscard]] bool is_failing() const { return is_failing_; }
   /// True while a member of 0.4.0 or earlier is live, which knows only the index's names.
   [[nodiscard]] bool has_old_members() const;
   /// Writes in the background. A failure is logged.
@@ -48,7 +52,7 @@ class NameTable final : public TableHost {
   std::uint64_t write_count_ = 0;
   std::uint64_t failure_count_ = 0;
   bool is_failing_ = false;
-  std::pair<bool, std::uint64_t> notified_{};
+  std::tuple<bool, bool, std::size_t, std::uint64_t> notified_{};
 };
 
 }  // namespace waggle::node

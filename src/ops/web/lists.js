@@ -53,8 +53,9 @@ const unansweredNote = (nodes) => nodes.length > 0 &&
 function contentRow(row, largest) {
   const state = row.snapshot ? !row.complete && "partial" : "single files";
   const version = row.version.replace(/^\w+:/, "").slice(0, 12);
+  const amount = (row.have_bytes < row.bytes ? `${format.bytes(row.have_bytes)} of ` : "") + format.bytes(row.bytes);
   return element("li",
-    element("div.line", element("bdi.name", row.name), element("span.amount", format.bytes(row.bytes))),
+    element("div.line", element("bdi.name", row.name), element("span.amount", amount)),
     element("div.line.quiet",
       element("bdi", format.facts(version, row.selection, state, row.pinned && "pinned", row.mounted && "mounted",
         row.holders.length > 0 && `on ${someNames(row.holders)}`)),
@@ -77,8 +78,12 @@ function usageRow({ name, paused, cache, bytes }) {
       bar([["stored", cache.disk_bytes]], cache.max_bytes)));
 }
 
-export function showCluster({ totals, nodes, unanswered }) {
-  const rows = [{ name: format.count(nodes.length, "node"), ...totals }, ...nodes];
+/** @param own  this node's status, which is newer than its row, or null */
+export function showCluster({ totals, nodes, unanswered }, own) {
+  const current = nodes.map((node) => (node.id === own?.id ? { ...node, bytes: own.bytes } : node));
+  const sum = (key) => current.reduce((bytes, node) => bytes + node.bytes[key], 0);
+  const bytes = { saved: sum("saved"), upstream: sum("upstream") };
+  const rows = [{ name: format.count(nodes.length, "node"), cache: totals.cache, bytes }, ...current];
   show("cluster", foldedList("ul.rows", "cluster", rows, ROWS_SHOWN + 1, usageRow), unansweredNote(unanswered));
 }
 
@@ -88,7 +93,8 @@ function downloadRow(event) {
   return element("li",
     element("div.line", downloadName(event), element("span.amount", "size" in event && format.bytes(event.size))),
     element("div.line.quiet",
-      element("span", format.facts("seconds" in event && format.duration(event.seconds), event.bytes && sourceShares(event.bytes))),
+      element("span", format.facts(event.name && event.digest && format.shortDigest(event.digest),
+        "seconds" in event && format.duration(event.seconds), event.bytes && sourceShares(event.bytes))),
       eventTime(event)));
 }
 

@@ -11,6 +11,7 @@ const poller = new Poller();
 const chart = new Chart();
 const redraws = new Map();
 let lastSeen = null;
+let lastStatus = null;
 
 function watch(path, seconds, render, ...ids) {
   poller.add(path, seconds, (data) => {
@@ -24,14 +25,16 @@ function watch(path, seconds, render, ...ids) {
 
 poller.add("status", 1, (status) => {
   lastSeen = Date.now() / 1000;
+  lastStatus = status;
   showStatus(status);
+  redraws.get("cluster")?.();
 }, (reason) => showUnreachable(reason, lastSeen));
 watch("swarms", 1, showTransfers, "transfers");
 watch("history", 2, (history) => chart.update(history), "chart");
 watch("recent", 3, showRecent, "downloads", "problems");
 watch("members", 5, showMembers, "members");
 watch("names?nodes=*", 15, showContent, "content");
-watch("cluster", 15, showCluster, "cluster");
+watch("cluster", 15, (cluster) => showCluster(cluster, lastStatus), "cluster");
 
 byId("members-filter").addEventListener("input", () => redraws.get("members")());
 

@@ -159,7 +159,10 @@ bool SessionPath::handle_failure(TimePoint now, const Redial& redial, bool was_a
 
 PathInUse path_in_use(const Endpoint& remote, std::span<const Endpoint> addresses,
                       std::span<const Endpoint> own_addresses) {
-  const auto in_use = std::ranges::find(addresses, remote.address, &Endpoint::address);
+  auto in_use = std::ranges::find(addresses, remote.address, &Endpoint::address);
+  // A connection over loopback comes from 127.0.0.1, whatever address its node has there.
+  if (in_use == addresses.end() && remote.is_loopback())
+    in_use = std::ranges::find_if(addresses, &Endpoint::is_loopback);
   if (in_use == addresses.end()) return {};
   const auto is_usable = [&](const Endpoint& preferred) {
     return !preferred.is_loopback() &&

@@ -40,7 +40,13 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     if (!root) root = stored_root(root.error());
     if (!root) co_return root_problem(root.error());
     const std::string digest = root->digest.to_string();
-    if (root->is_last_known) job_.warn_last_known(digest, "the registry");
+    if (root->is_last_known) {
+      job_.warn_last_known(digest, "the registry");
+      for (const content::HeldVersion& held :
+           job_.deps.lookups.versions(mirror::cluster_name_of(walk_.image().to_string()))) {
+        if (held.root.digest == root->digest) known_ms_ = held.time_ms;
+      }
+    }
     const std::string problem = co_await walk_.walk(*root, this);
     if (!problem.empty()) co_return problem;
     if (options.mount && layers_.empty()) co_return "none of its layers is a file that matches";
@@ -96,7 +102,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     version->replaced = [own = snapshot.pin](const cache::ImagePin& image) {
       return image.root == own.root ? image.name.empty() : is_pinned_as(image, own.name);
     };
-    version->snapshot = job_.seal(std::move(snapshot));
+    version->snapshot = job_.seal(std::move(snapshot), known_ms_);
     co_return std::nullopt;
   }
 
@@ -209,6 +215,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
   std::vector<SnapshotEntry> layers_;  ///< the selected ones; the path is empty for an archive
   std::map<Digest, Wanted> listed_;    ///< during the walk
   std::vector<Wanted> files_;
+  std::optional<std::uint64_t> known_ms_;
   std::map<Digest, std::uint64_t> stored_;  ///< with their sizes
 };
 

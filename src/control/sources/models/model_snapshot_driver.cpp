@@ -62,6 +62,17 @@ boost::asio::awaitable<SnapshotPtr> ModelSnapshots::find_stored(Snapshot outline
       : nullptr;
 }
 
+boost::asio::awaitable<std::optional<std::uint64_t>> ModelSnapshots::time_of(
+    std::string commit) const {
+  const auto versions = deps_.hub.listings().find(request_.model.info_route(), request_.caller);
+  for (const content::HeldVersion& version : versions) {
+    const std::optional<content::NamedBlob> root = version.root;
+    const auto listing = co_await load(root);
+    if (listing && listing->commit == commit && version.time_ms > 0) co_return version.time_ms;
+  }
+  co_return std::nullopt;
+}
+
 boost::asio::awaitable<void> ModelSnapshots::add_refs(ListedModel* listed) const {
   if (request_.model.revision != "main") co_return;
   const mirror::HubRoute route{mirror::HubRoute::Kind::read,

@@ -19,6 +19,9 @@ class ModelSnapshots {
   /// The stored snapshot, if all its blobs are here and the Hub still lets this caller read them.
   /// Asks about one file at most.
   [[nodiscard]] boost::asio::awaitable<SnapshotPtr> find_stored(Snapshot outline) const;
+  /// The time of the commit among the stored versions of the revision.
+  [[nodiscard]] boost::asio::awaitable<std::optional<std::uint64_t>> time_of(
+      std::string commit) const;
   /// Asks for the branches and tags, which `listing` can do without.
   boost::asio::awaitable<void> add_refs(ListedModel* listed) const;
   /// Enters the files that other selections from the commit have stored, here or on other nodes.

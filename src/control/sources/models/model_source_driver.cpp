@@ -320,7 +320,9 @@ class ModelSource final : public JobSource {
       if (auto trouble = co_await keep_small(snapshot.parts.back().digest, listing))
         co_return trouble;
     }
-    version->snapshot = job_.seal(std::move(snapshot));
+    std::optional<std::uint64_t> known_ms;
+    if (listed_.is_last_known) known_ms = co_await snapshots_.time_of(commit());
+    version->snapshot = job_.seal(std::move(snapshot), known_ms);
     co_return std::nullopt;
   }
 

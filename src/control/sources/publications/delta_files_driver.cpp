@@ -86,6 +86,7 @@ JobStep FileIntake::end_write() {
 
 JobStep FileIntake::catch_up() {
   whole_ = blobs_.create();
+  if (!makes_delta_) delta_.reset();
   for (std::uint64_t at = 0; at < done_; at += delta_block_bytes) {
     const auto block = std::make_shared<Bytes>();
     const std::function<bool()> read = [block, base = base_, at,

@@ -17,9 +17,14 @@ namespace waggle::node {
 class FileIntake {
  public:
   /// @param blobs  must outlive the object  @param base  may be null
+  /// @param makes_delta  false: the base is not the caller's, and only spares the write
   FileIntake(PublicationBlobs& blobs, std::uint64_t size, cache::BlobHandle base,
-             const Digest& base_digest)
-      : blobs_(blobs), size_(size), base_(std::move(base)), base_digest_(base_digest) {}
+             const Digest& base_digest, bool makes_delta)
+      : blobs_(blobs),
+        size_(size),
+        base_(std::move(base)),
+        base_digest_(base_digest),
+        makes_delta_(makes_delta) {}
 
   /// @param block  of delta_block_bytes, except for the last
   [[nodiscard]] JobStep add(std::shared_ptr<const Bytes> block);
@@ -39,6 +44,7 @@ class FileIntake {
   std::uint64_t size_;
   cache::BlobHandle base_;
   Digest base_digest_;
+  bool makes_delta_;
   DeltaAligner aligner_{delta_input_of(base_), size_};
   std::unique_ptr<WholeBlob> whole_;
   std::unique_ptr<WholeBlob> delta_ = base_ ? blobs_.create() : nullptr;

@@ -1,36 +1,33 @@
 // A blob gets its provenance before it is stored, so it is never open to the wrong callers.
 #include "control/sources/publications/publication_blobs_driver.hpp"
 
+#include "control/snapshots/snapshots_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "node/names/name_doubts_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 
-#include <sys/stat.h>
-
-#include <array>
-
 namespace waggle::node {
-
-bool close_cache(const std::string& data_dir) {
-  return std::ranges::all_of(
-      std::array{"/blobs", "/partial", "/midstates", "/pins"},
-      [&data_dir](const char* folder) { return ::chmod((data_dir + folder).c_str(), 0700) == 0; });
-}
 
 JobStep PublicationBlobs::wait_until_ready() {
   const auto is_ready = [this] { return job_.deps.core.is_ready() && job_.deps.names.is_synced(); };
   const bool is_in_time = co_await job_.blobs.until(is_ready, std::chrono::seconds(30));
+  // A member may have returned just now.
+  const auto has_caught_up = [this] {
+    return job_.deps.doubts.is_complete() || job_.deps.names.has_caught_up();
+  };
+  if (is_in_time) co_await job_.blobs.until(has_caught_up, std::chrono::seconds(2));
   co_return trouble_if(is_in_time ? "" : "this node is starting or shutting down; try again later");
 }
 
-JobStep PublicationBlobs::set_publication(Publication publication) {
-  owner_.supply = publication.supply(owner_.name);
-  if (publication.is_public) co_return std::nullopt;
-  const std::function<bool()> close = std::bind_front(close_cache, job_.deps.data_dir);
-  const bool is_closed = co_await on_worker(close);
-  co_return trouble_if(is_closed ? ""
-                                 : "cannot close the cache to other users; waggled must own the "
-                                   "directories in node.data_dir");
+JobStep PublicationBlobs::close_cache(bool is_public) {
+  if (is_closed_) co_return std::nullopt;
+  const std::function<bool()> close = std::bind_front(close_to_users, job_.deps.data_dir);
+  is_closed_ = co_await on_worker(close);
+  co_return trouble_if(is_closed_ || is_public
+                           ? ""
+                           : "cannot close the cache to other users; waggled must own the "
+                             "directories in node.data_dir");
 }
 
 content::BlobRef PublicationBlobs::adopt(const content::Piece& blob) {
@@ -49,6 +46,20 @@ JobStep PublicationBlobs::commit(WholeBlob* blob) {
 }
 
 JobStep PublicationBlobs::store(ByteView bytes, content::Piece* stored) {
+  // A full cache has no room for a second copy of what it must keep.
+  const Inventory& inventory = job_.deps.core.inventory();
+  if (bytes.size() > inventory.room_bytes() / 2) {
+    const std::function<bool()> hash = [&] {
+      *stored = {sha256_of(bytes), bytes.size()};
+      return true;
+    };
+    const bool is_hashed = co_await on_worker(hash);
+    if (!is_hashed) co_return job_.blobs.stopped();
+    bool is_here = false;
+    if (inventory.holds().is_protected(stored->digest))
+      is_here = co_await job_.deps.local.verify(adopt(*stored).digest);
+    if (is_here) co_return std::nullopt;
+  }
   WholeBlob blob(job_.deps);
   if (auto trouble = co_await blob.append(bytes)) co_return trouble;
   *stored = blob.written();

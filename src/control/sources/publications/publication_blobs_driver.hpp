@@ -8,21 +8,21 @@
 
 namespace waggle::node {
 
-/// Closes the cache's directories to other users. Blocks.
-[[nodiscard]] bool close_cache(const std::string& data_dir);
-
 class PublicationBlobs {
  public:
   using Manifest = std::shared_ptr<const mirror::TreeManifest>;
 
   /// @param job  must outlive the object
-  PublicationBlobs(const JobContext& job, std::string name)
-      : job_(job), owner_{content::Protocol::object, std::move(name)} {}
+  PublicationBlobs(const JobContext& job, const std::string& name)
+      : job_(job),
+        owner_{content::Protocol::object,
+               name,
+               {content::Place::of_publication(name), content::Credential::caller}} {}
 
   /// Waits until a node that has just started knows the cluster's names.
   [[nodiscard]] JobStep wait_until_ready();
-  /// Call it before the first blob. A private one closes the cache's directories to other users.
-  [[nodiscard]] JobStep set_publication(Publication publication);
+  /// Closes the cache's directories to other users. Call it before the first blob.
+  [[nodiscard]] JobStep close_cache(bool is_public);
   /// Holds the blob, and records whose it is. @return how it is read from its holders
   content::BlobRef adopt(const content::Piece& blob);
 
@@ -45,6 +45,7 @@ class PublicationBlobs {
   const JobContext& job_;
   mirror::BlobOwner owner_;
   std::vector<Digest> written_;
+  bool is_closed_ = false;
 };
 
 }  // namespace waggle::node

@@ -15,16 +15,7 @@ namespace waggle::node {
 
 namespace {
 
-bool is_same_version(const PublishedVersion& a, const PublishedVersion& b) {
-  return a.publication.owner == b.publication.owner &&
-         (a.publication.manifest == b.publication.manifest ||
-          (!a.version.empty() && a.version == b.version));
-}
-
-std::string version_selector(std::string_view version) {
-  return "v" + std::string(version.substr(version.find(':') + 1,
-                                          mirror::PublicationName::version_digits_min));
-}
+std::string version_selector(std::string_view version) { return "v" + key_digits_of(version); }
 
 std::string manifest_selector(const Publication& publication) {
   return "m" + publication.manifest.digest.hex().substr(0, 16);
@@ -47,46 +38,18 @@ bool has_all_names(NameRecords records, std::uint32_t user) {
 
 }  // namespace
 
-Bytes PublishedVersion::encode() const {
-  MsgWriter out;
-  out.array(12).bin(publication.manifest.digest.to_wire()).uint(publication.manifest.size);
-  out.uint(publication.sequence).uint(publication.owner).uint(publication.is_public ? 1 : 0);
-  out.str(version).uint(bytes).uint(pins_end_ms).uint(keep).bin(publisher.bytes).uint(claimed_ms);
-  out.uint(awaits_copy ? 1 : 0);
-  return to_bytes(out.bytes());
-}
-
-std::optional<PublishedVersion> PublishedVersion::decode(ByteView value) {
-  MsgReader in = NameRecords::fields_of(value);
-  PublishedVersion read{{NameRecords::read_piece(in), in.uint(INT64_MAX),
-                         static_cast<std::uint32_t>(in.uint(UINT32_MAX - 1)), in.uint(1) == 1},
-                        std::string(in.str()),
-                        in.uint(),
-                        in.uint(),
-                        in.uint(),
-                        NameRecords::read_node(in),
-                        in.uint(INT64_MAX),
-                        in.uint(1) == 1,
-                        true};
-  if (!in.ok() || !Digest::parse(read.version) ||
-      read.publication.manifest.size > mirror::TreeManifest::bytes_max)
-    return std::nullopt;
-  return read;
-}
-
-PublishedVersion PublishedVersion::of(const Snapshot& snapshot) {
-  return {Publication::of(snapshot).value(), snapshot.version, snapshot.bytes,
-          snapshot.pins_end_ms};
-}
-
 PublicationHistory::PublicationHistory(NameRecords records, std::string name, IsHeld is_held,
                                        const std::vector<PublishedVersion>& others)
-    : records_(records), name_(std::move(name)), is_held_(std::move(is_held)) {
+    : records_(records),
+      name_(std::move(name)),
+      is_held_(std::move(is_held)),
+      access_(records, name_) {
   std::set<std::string> keys;
   records_.scan(RecordKind::version, name_ + " ", [&](std::string_view key, ByteView value) {
     const auto version = PublishedVersion::decode(value);
     if (!version) return;
     keys.emplace(key);
+    access_.add(*version);
     if (version->publication.sequence > removed_through(*version)) return all_.push_back(*version);
     removed_.push_back({RecordKind::version, std::string(key)});
   });
@@ -94,6 +57,7 @@ PublicationHistory::PublicationHistory(NameRecords records, std::string name, Is
   for (PublishedVersion other : others) {
     const Publication& publication = other.publication;
     const std::string key = key_of(publication);
+    access_.add(other);
     if (!keys.insert(key).second || publication.sequence <= removed_through(other)) continue;
     // The index may remember a version whose record was deleted.
     if (records_.last_tombstone(RecordKind::version, key) && !is_held_(publication.manifest.digest))
@@ -151,15 +115,21 @@ std::vector<PublishedVersion> PublicationHistory::versions(std::string_view pref
   const auto user = owner();
   std::vector<PublishedVersion> found;
   std::set<Digest> manifests;
-  std::set<std::string_view> closed;  // published again as private
   for (const PublishedVersion& one : all_) {
     const bool is_meant =
         prefix.empty() ? one.publication.owner == user : one.version.starts_with(prefix);
     if (!is_meant || !manifests.insert(one.publication.manifest.digest).second) continue;
-    if (!one.publication.is_public) closed.insert(one.version);
-    found.emplace_back(one).publication.is_public = !closed.contains(one.version);
+    const auto same = std::ranges::find_if(
+        found.rbegin(), found.rend(), std::bind_front(&PublishedVersion::is_same_version, &one));
+    found.insert(same == found.rend() ? found.end() : same.base(), one)->publication.is_public =
+        is_public(one);
   }
   return found;
+}
+
+bool PublicationHistory::has_existed() const {
+  return !all_.empty() || !removed_.empty() ||
+         records_.last_tombstone(RecordKind::version, name_ + " ");
 }
 
 std::string PublicationHistory::admit(PublishedVersion& next, const ops::LocalCaller& caller,
@@ -189,28 +159,34 @@ NameChanges PublicationHistory::record(
   WAGGLE_ASSERT(Digest::parse(next.version).has_value());
   const std::string key = key_of(next.publication);
   NameChanges changes{{RecordKind::version, key, next.encode()}};
+  std::ranges::move(settle_access(next), std::back_inserter(changes));
   changes.insert(changes.end(), removed_.begin(), removed_.end());
-  std::vector<Publication> others;
+  std::vector<PublishedVersion> others;
   for (const PublishedVersion& one : all_) {
-    if (one.is_recorded && key_of(one.publication) != key) others.push_back(one.publication);
+    if (one.is_recorded && key_of(one.publication) != key) others.push_back(one);
   }
   // In a full table, a version takes the place of its name's oldest.
   const bool is_full = records_.count(RecordKind::version) >= NameRecords::versions_max;
   std::size_t kept = others.size() - (is_full && !others.empty() ? 1 : 0);
   if (others.size() >= 2 * recorded_min) kept = recorded_min;
   std::set<NodeId> served;
+  std::set<std::string_view> counted{next.version};  // is_outdated() needs `keep` of them
   for (std::size_t i = 0; i < others.size() && kept < others.size(); ++i) {
+    const Publication& other = others[i].publication;
     const std::size_t before = served.size();
     if (holders_of && !is_full)
-      std::ranges::copy(holders_of(others[i].manifest.digest), std::inserter(served, served.end()));
-    if (i >= kept && served.size() == before)
-      changes.push_back({RecordKind::version, key_of(others[i])});
+      std::ranges::copy(holders_of(other.manifest.digest), std::inserter(served, served.end()));
+    const bool counts =
+        !is_full && counted.size() < next.keep && counted.insert(others[i].version).second;
+    if (i >= kept && served.size() == before && !counts)
+      changes.push_back({RecordKind::version, key_of(other)});
   }
   return changes;
 }
 
 NameChanges PublicationHistory::note_copy(const Publication& copied) const {
-  const auto found = std::ranges::find(all_, copied, &PublishedVersion::publication);
+  const auto found = std::ranges::find_if(
+      all_, [&](const PublishedVersion& one) { return key_of(one.publication) == key_of(copied); });
   if (found == all_.end() || !found->awaits_copy) return {};
   PublishedVersion changed = *found;
   changed.awaits_copy = false;
@@ -224,6 +200,8 @@ NameChanges PublicationHistory::remove(std::string_view prefix, std::optional<st
   if (prefix.empty()) {
     selectors.insert(owner_selector(user));
   } else {
+    // Only a node that is away may know the version.
+    if (versions(prefix).empty()) selectors.insert(version_selector(prefix));
     for (const PublishedVersion& one : versions(prefix)) {
       if (!user || one.publication.owner == user)
         selectors.insert({version_selector(prefix), manifest_selector(one.publication)});
@@ -241,7 +219,10 @@ NameChanges PublicationHistory::forget(std::string_view prefix,
                                        const std::function<bool(const NodeId&)>& is_live) const {
   NameChanges changes = removed_;
   for (const PublishedVersion& one : all_) {
-    if (one.version.starts_with(prefix) && !is_held_(one.publication.manifest.digest) &&
+    const auto is_copy = [&](const PublishedVersion& other) {
+      return other.is_same_version(one) && is_held_(other.publication.manifest.digest);
+    };
+    if (one.version.starts_with(prefix) && std::ranges::none_of(all_, is_copy) &&
         (one.publisher.is_zero() || is_live(one.publisher)))
       changes.push_back({RecordKind::version, key_of(one.publication)});
   }
@@ -250,10 +231,7 @@ NameChanges PublicationHistory::forget(std::string_view prefix,
 
 bool PublicationHistory::is_gone(const PublishedVersion& own) const {
   return own.publication.sequence <= removed_through(own) &&
-         std::ranges::none_of(all_, [&own](const PublishedVersion& one) {
-           return one.version == own.version ||
-                  one.publication.manifest == own.publication.manifest;
-         });
+         std::ranges::none_of(all_, std::bind_front(&PublishedVersion::is_same_version, &own));
 }
 
 NameChanges PublicationHistory::adopt(const PublishedVersion& own, bool is_newest_here) const {
@@ -272,30 +250,44 @@ NameChanges PublicationHistory::adopt(const PublishedVersion& own, bool is_newes
   return {{RecordKind::version, key_of(publication), adopted.encode()}};
 }
 
-std::optional<bool> PublicationHistory::changed_visibility(const PublishedVersion& own) const {
-  std::optional<bool> newest;
-  for (const PublishedVersion& one : all_) {
-    if (!is_same_version(one, own)) continue;
-    if (!newest) newest = one.publication.is_public;
-    if (one.publication.is_public != own.publication.is_public) return newest;
+NameChanges PublicationHistory::settle_access(const PublishedVersion& own) const {
+  NameChanges changes = access_.marks_for(own);
+  if (is_public(own)) return changes;
+  // Members of 0.5.0 know no marks.
+  for (PublishedVersion one : all_) {
+    if (one.is_recorded && one.is_same_version(own) &&
+        std::exchange(one.publication.is_public, false))
+      changes.push_back({RecordKind::version, key_of(one.publication), one.encode()});
   }
-  return std::nullopt;
+  return changes;
 }
 
-bool PublicationHistory::have_pins_ended(const PublishedVersion& own, std::uint64_t now_ms) const {
-  if (own.pins_end_ms == 0 || now_ms < own.pins_end_ms) return false;
-  // To publish it again can extend the time.
-  return std::ranges::none_of(all_, [&](const PublishedVersion& one) {
-    return one.publication.sequence > own.publication.sequence && is_same_version(one, own) &&
-           (one.pins_end_ms == 0 || now_ms < one.pins_end_ms);
+std::uint64_t PublicationHistory::rank_of(const PublishedVersion& own) const {
+  if (is_gone(own)) return 0;
+  const auto latest =
+      std::ranges::find_if(all_, std::bind_front(&PublishedVersion::is_same_version, &own));
+  return std::max(own.publication.sequence,
+                  latest == all_.end() ? 0 : latest->publication.sequence);
+}
+
+std::uint64_t PublicationHistory::pin_end_of(const PublishedVersion& own, Pinner pinner) const {
+  // Only the publisher's own record has `keep`, and the terms of the command.
+  const auto latest = std::ranges::find_if(all_, [&own](const PublishedVersion& one) {
+    return one.keep > 0 && one.is_same_version(own);
   });
+  if (latest == all_.end() || latest->publication.sequence < own.publication.sequence)
+    return own.pins_end_ms;
+  if (pinner == Pinner::publish) return latest->pins_end_ms;
+  return latest->publication.sequence == own.publication.sequence
+             ? own.pins_end_ms
+             : later_pin_end(own.pins_end_ms, latest->pins_end_ms);
 }
 
 bool PublicationHistory::is_outdated(const PublishedVersion& own) const {
   std::set<std::string_view> newer;
   std::uint64_t keep = 0;
   for (const PublishedVersion& one : all_) {
-    if (one.publication.sequence <= own.publication.sequence || is_same_version(one, own)) break;
+    if (one.publication.sequence <= own.publication.sequence || one.is_same_version(own)) break;
     if (one.publication.owner != own.publication.owner || one.awaits_copy ||
         !is_held_(one.publication.manifest.digest))
       continue;

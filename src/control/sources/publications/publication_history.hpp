@@ -2,28 +2,10 @@
 // Design: docs/design/names.md.
 #pragma once
 
-#include "control/snapshots/publication.hpp"
-#include "node/names/name_records.hpp"
+#include "control/snapshots/local_versions.hpp"
+#include "control/sources/publications/version_access.hpp"
 
 namespace waggle::node {
-
-struct PublishedVersion {
-  Publication publication;
-  std::string version{};  ///< "sha256:" and its digits. If it is not recorded, they may be unknown
-                          ///< in part or at all
-  std::uint64_t bytes = 0;
-  std::uint64_t pins_end_ms = 0;  ///< 0: never
-  std::uint64_t keep = 0;         ///< of `--keep`; 0 if it is not known
-  NodeId publisher{};             ///< zero if it is not known
-  std::uint64_t claimed_ms = 0;   ///< when the owner took the name; 0 if that was not recorded
-  bool awaits_copy = false;       ///< `--copies` has not made one yet
-  bool is_recorded = false;
-
-  [[nodiscard]] Bytes encode() const;
-  [[nodiscard]] static std::optional<PublishedVersion> decode(ByteView value);
-  /// @pre it is the snapshot of a publication
-  [[nodiscard]] static PublishedVersion of(const Snapshot& snapshot);
-};
 
 /// A view of one moment: make a new one after any wait. Its methods return changes, and apply none.
 class PublicationHistory {
@@ -40,8 +22,15 @@ class PublicationHistory {
 
   /// nullopt while the name is free. If two users have taken it in a partition, the earlier one.
   [[nodiscard]] std::optional<std::uint32_t> owner() const;
-  /// Newest first: the owner's versions, or anybody's that begin so.
+  /// Newest first: the owner's versions, or anybody's that begin so, as public as they are now. The
+  /// earlier publications of a version follow its latest.
   [[nodiscard]] std::vector<PublishedVersion> versions(std::string_view prefix = {}) const;
+  /// As its latest publication says.
+  [[nodiscard]] bool is_public(const PublishedVersion& version) const {
+    return access_.is_public(version);
+  }
+  /// False if nothing shows that the name has ever had a version.
+  [[nodiscard]] bool has_existed() const;
 
   /// Gives the caller's next version its owner and its place in the order. @return the refusal, or
   /// empty
@@ -70,9 +59,12 @@ class PublicationHistory {
   /// Its record, if that is missing. Beyond the short history, only a node's newest version gets
   /// one.
   [[nodiscard]] NameChanges adopt(const PublishedVersion& own, bool is_newest_here) const;
-  /// nullopt unless it was published both as public and as private. Then, whether it is public now.
-  [[nodiscard]] std::optional<bool> changed_visibility(const PublishedVersion& own) const;
-  [[nodiscard]] bool have_pins_ended(const PublishedVersion& own, std::uint64_t now_ms) const;
+  /// What keeps its visibility when its records are gone.
+  [[nodiscard]] NameChanges settle_access(const PublishedVersion& own) const;
+  /// The sequence of its latest publication; 0 if it is gone.
+  [[nodiscard]] std::uint64_t rank_of(const PublishedVersion& own) const;
+  /// 0: never. The version's latest `--ttl` counts, but it does not shorten an operator's pin.
+  [[nodiscard]] std::uint64_t pin_end_of(const PublishedVersion& own, Pinner pinner) const;
   /// True if live nodes hold as many newer versions as `--keep` asks for.
   [[nodiscard]] bool is_outdated(const PublishedVersion& own) const;
 
@@ -91,7 +83,8 @@ class PublicationHistory {
   std::string name_;
   IsHeld is_held_;
   std::vector<PublishedVersion> all_;  ///< newest first, without the removed ones
-  NameChanges removed_;                ///< deletes their records
+  VersionAccess access_;
+  NameChanges removed_;  ///< deletes their records
 };
 
 }  // namespace waggle::node

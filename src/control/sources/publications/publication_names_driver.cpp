@@ -5,7 +5,6 @@
 #include "control/snapshots/local_versions.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
-#include "control/sources/publications/publication_blobs_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 
@@ -27,6 +26,7 @@ PublicationHistory PublicationNames::history(const mirror::PublicationName& name
 }
 
 boost::asio::awaitable<void> PublicationNames::forget(mirror::PublicationName name) const {
+  static_cast<void>(reconcile(name.name));
   const std::vector<PublishedVersion> versions = history(name).versions(name.version);
   const auto has_no_holder = [&] {
     return versions.empty() || !is_held()(versions.front().publication.manifest.digest);
@@ -44,64 +44,74 @@ boost::asio::awaitable<void> PublicationNames::forget(mirror::PublicationName na
   co_await deps_.names.written();
 }
 
-void PublicationNames::set_visibility(SnapshotPtr snapshot, bool is_public) const {
-  Publication publication = Publication::of(*snapshot).value();
-  if (std::exchange(publication.is_public, is_public) != is_public) {
-    snapshot = with_visibility(*snapshot, is_public);
-    if (!is_public)
-      post_task(deps_.workers, [root = deps_.data_dir] { static_cast<void>(close_cache(root)); });
-    deps_.snapshots.add(snapshot);
+PublicationHistory PublicationNames::history_of(
+    const std::string& name, const std::vector<LocalVersions::Version>& own) const {
+  std::vector<PublishedVersion> known;
+  known.reserve(own.size());
+  for (const LocalVersions::Version& one : own)
+    known.push_back(PublishedVersion::of(*one.snapshot));
+  for (const LocalVersions::Version& one : own) {
+    const std::string& version = one.snapshot->version;
+    if (const auto named = Publication::find(deps_.lookups, {name, version}))
+      known.push_back({*named, version});
   }
-  deps_.mounts.follow_scope(*snapshot);
-  const std::vector<Digest> all = snapshot->blobs();
-  std::set<Digest> blobs(all.begin(), all.end());
-  const LocalVersions local(deps_.snapshots.all(), snapshot->pin.name);
-  for (const auto& [other, its] : local.all()) {
-    if (is_public || !other.is_public) continue;
-    for (const Digest& blob : its->blobs()) blobs.erase(blob);
-  }
-  deps_.provenance.replace(blobs, publication.supply(snapshot->pin.name));
+  return {deps_.names.records(), name, is_held(), known};
 }
 
-void PublicationNames::end_pins(const PublicationHistory& history, const Snapshot& snapshot) const {
-  const cache::PinTable& pins = deps_.pins.table();
-  const Digest& first = snapshot.files.front().digest;
-  if (!pins.holds(snapshot.pin, first)) return;
-  const PublishedVersion own = PublishedVersion::of(snapshot);
-  if (!history.have_pins_ended(own, deps_.names.agreed_ms()) &&
-      (!snapshot.follows_keep || pins.is_fixed(snapshot.pin, first) || !history.is_outdated(own)))
-    return;
-  static_cast<void>(remove_pins(
-      deps_.pins, [&snapshot](const cache::ImagePin& pin) { return pin == snapshot.pin; }));
-  deps_.pins.save();
+LocalVersions PublicationNames::local(const std::string& name) const {
+  LocalVersions versions(deps_.snapshots.all(), name);
+  const PublicationHistory history = history_of(name, versions.all());
+  versions.rank_by([&](const Snapshot& one) { return history.rank_of(PublishedVersion::of(one)); });
+  return versions;
+}
+
+void PublicationNames::set_terms(Snapshot& snapshot, Pinner pinner,
+                                 std::uint64_t ttl_end_ms) const {
+  PinTerms::after(history({snapshot.pin.name}), deps_.snapshots.find(snapshot.id()).get(),
+                  deps_.pins.table(), pinner, ttl_end_ms, deps_.names.agreed_ms())
+      .apply_to(snapshot);
+}
+
+void PublicationNames::carry_out(const std::string& name, PublicationUpkeep upkeep,
+                                 NameChanges& records) const {
+  for (const SnapshotPtr& snapshot : upkeep.changed) {
+    deps_.snapshots.add(snapshot);
+    deps_.mounts.follow_scope(*snapshot);
+  }
+  deps_.provenance.open_publication(name, std::move(upkeep.open_blobs));
+  if (!upkeep.ended_pins.empty()) {
+    static_cast<void>(remove_pins(
+        deps_.pins, [&](const cache::ImagePin& pin) { return upkeep.ended_pins.contains(pin); }));
+    deps_.pins.save();
+  }
+  std::ranges::move(upkeep.records, std::back_inserter(records));
 }
 
 std::vector<mirror::PublicationName> PublicationNames::reconcile(const std::string& only) const {
   std::vector<mirror::PublicationName> gone;
   if (!deps_.core.is_ready() || !deps_.names.is_synced()) return gone;
-  NameChanges changes;
-  for (const auto& [name, local] : LocalVersions::by_name(deps_.snapshots.all())) {
-    if (!only.empty() && name != only) continue;
-    std::vector<PublishedVersion> own;
-    for (const LocalVersions::Version& one : local)
-      own.push_back(PublishedVersion::of(*one.snapshot));
-    const PublicationHistory history(deps_.names.records(), name, is_held(), own);
-    bool is_newest = true;
-    for (std::size_t i = 0; i < own.size(); ++i) {
-      const Snapshot& snapshot = *local[i].snapshot;
-      if (history.is_gone(own[i])) {
-        gone.push_back({name, snapshot.version});
-        continue;
-      }
-      end_pins(history, snapshot);
-      if (const auto is_public = history.changed_visibility(own[i]))
-        set_visibility(local[i].snapshot, *is_public);
-      if (!local[i].is_selection() && deps_.snapshots.was_complete(snapshot))
-        std::ranges::move(history.adopt(own[i], std::exchange(is_newest, false)),
-                          std::back_inserter(changes));
-    }
+  const auto names =
+      only.empty() ? LocalVersions::by_name(deps_.snapshots.all())
+                   : std::map{std::pair(only, LocalVersions(deps_.snapshots.all(), only).all())};
+  for (const std::string& name : deps_.provenance.open_publications()) {
+    if (only.empty() && !names.contains(name)) deps_.provenance.open_publication(name, {});
   }
-  if (deps_.names.is_current()) deps_.names.change(changes);
+  NameChanges records;
+  for (const auto& [name, own] : names) {
+    PublicationUpkeep upkeep = PublicationUpkeep::of(
+        history_of(name, own), own, deps_.pins.table(),
+        std::bind_front(&Snapshots::was_complete, &deps_.snapshots), deps_.names.agreed_ms());
+    for (const std::string& version : upkeep.gone) gone.push_back({name, version});
+    carry_out(name, std::move(upkeep), records);
+  }
+  // A mount may have been under way when its version changed.
+  for (const auto& [id, volume] : deps_.mounts.all()) {
+    const auto shown = volume.snapshots.empty() ? nullptr : volume.snapshots.front();
+    if (!shown || !names.contains(shown->pin.name)) continue;
+    const SnapshotPtr current = deps_.snapshots.find(shown->id());
+    if (current && current->scope != shown->scope) deps_.mounts.follow_scope(*current);
+  }
+  if (deps_.names.is_current()) deps_.names.change(records);
   return gone;
 }
 

@@ -1,5 +1,6 @@
 // A job's files are the manifest's blobs. Each is rebuilt from its delta, or else read from its
 // holders.
+#include "base/user_text.hpp"
 #include "control/engine/pins_driver.hpp"
 #include "control/snapshots/local_versions.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -37,11 +38,16 @@ class PublicationSource final : public JobSource {
     if (std::ranges::any_of(versions().all(), is_of_other_owner))
       job_.progress.warn("its owner has changed; " + publication_.refusal());
     if (!is_draft) co_await finder_.learn_skipped(publication_);
-    if (request_.command.is_copy && chosen_.keep > 0)
-      version->replaced = outdated_by_copy(version->outline.pin.root);
-    version->tree = {manifest_,
-                     publication_.is_public ? std::nullopt : std::optional(publication_.owner)};
-    if (job_.options.has_target()) placed_ = manifest_->files_by_blob();
+    if (request_.command.is_copy) find_replaced(version);
+    if (job_.options.has_target()) {
+      placed_ = manifest_->files_by_blob();
+      version->tree = {manifest_, publication_.sole_reader()};
+      version->tree.guard = co_await finder_.guard_for(manifest_.get());
+      version->tree.guard.may_be_last_copy =
+          std::ranges::any_of(manifest_->blobs, [this](const mirror::TreeBlob& blob) {
+            return !job_.deps.store.is_available(blob.whole.digest);
+          });
+    }
     std::vector<Digest> cached;
     for (const mirror::TreeBlob& blob : manifest_->blobs) {
       blobs_.adopt(blob.whole);
@@ -61,7 +67,10 @@ class PublicationSource final : public JobSource {
     if (!placed_.empty()) {
       if (auto trouble = co_await file->begin(placed_[file->index()])) co_return trouble;
     }
-    if (file->is_needless() || (was_here && !file->is_copied())) co_return std::nullopt;
+    const bool cannot_be_cached =
+        !job_.options.needs_cache() && !job_.deps.store.is_available(blob.whole.digest);
+    if (file->is_needless() || ((was_here || cannot_be_cached) && !file->is_copied()))
+      co_return std::nullopt;
     const std::vector<mirror::TreeBlob> chain = finder_.chain_to(blob);
     blob.base = chain.front().base;
     const auto has_room = [&] { return was_here || room_.may_begin(blob); };
@@ -100,68 +109,51 @@ class PublicationSource final : public JobSource {
         snapshot.parts.push_back({"", blob.delta.size, blob.delta.digest});
     }
     SnapshotPtr& made = version->snapshot = job_.deps.snapshots.find(snapshot.id());
-    const bool is_pinned = made && job_.deps.snapshots.state_of(*made).is_pinned;
-    if (made && (!options.pin || (is_pinned && !request_.command.is_copy))) {
-      snapshot.pins_end_ms = made->names == snapshot.names || made->pins_end_ms == 0
-                                 ? made->pins_end_ms
-                                 : chosen_.pins_end_ms;
-      snapshot.follows_keep = made->follows_keep;
-    } else if (options.pin) {
-      // An operator can pin a version whose time has run out.
-      if (request_.command.is_copy || chosen_.pins_end_ms > job_.deps.names.agreed_ms())
-        snapshot.pins_end_ms = chosen_.pins_end_ms;
-      snapshot.follows_keep = request_.command.is_copy && (!is_pinned || made->follows_keep);
-    }
+    names_.set_terms(snapshot, pinner(), chosen_.pins_end_ms);
     if (!made || made->files != snapshot.files || made->names != snapshot.names ||
         made->pins_end_ms != snapshot.pins_end_ms || made->follows_keep != snapshot.follows_keep)
       made = job_.seal(std::move(snapshot));
-    if (request_.command.is_copy) co_return std::nullopt;
-    // A pin of the name moves to the newest version; a pin of one version leaves the others alone.
-    if (options.pin && !request_.name.version.empty()) {
-      version->is_pin_fixed = true;
-    } else if (options.pin && selection_.empty() && !is_pinned) {
-      version->replaced =
-          versions().outdated_by(made->pin.root, publication_.owner, 1, job_.deps.pins.table());
-    }
+    if (pinner() == Pinner::nobody || pinner() == Pinner::publish) co_return std::nullopt;
+    if (const std::uint64_t now_ms = job_.deps.names.agreed_ms(); made->pins_end_ms > now_ms)
+      job_.progress.warn("the pin ends in " +
+                         format_seconds(static_cast<double>(made->pins_end_ms - now_ms) / 1000) +
+                         ", by the publisher's --ttl");
+    version->is_pin_fixed = pinner() == Pinner::version;
+    if (selection_.empty()) find_replaced(version);
     co_return std::nullopt;
   }
 
   boost::asio::awaitable<void> finished() override {
     if (request_.command.is_copy)
-      job_.deps.names.change(
-          PublicationNames(job_.deps).history(request_.name).note_copy(publication_));
-    if (!chosen_.is_recorded && job_.deps.names.has_old_members())
-      static_cast<void>(PublicationNames(job_.deps).reconcile(request_.name.name));
+      job_.deps.names.change(names_.history(request_.name).note_copy(publication_));
+    static_cast<void>(names_.reconcile(request_.name.name));
     co_return;
   }
 
  private:
-  /// The earlier copies that give way to this one. An operator's pins stay.
-  [[nodiscard]] cache::PinTable::Filter outdated_by_copy(const Digest& root) const {
-    const LocalVersions local = versions();
-    const auto is_outdated =
-        local.outdated_by(root, publication_.owner, chosen_.keep, job_.deps.pins.table());
-    std::set<cache::ImagePin> pins;
-    for (const auto& [other, snapshot] : local.all()) {
-      if (snapshot->follows_keep && other.sequence < publication_.sequence &&
-          is_outdated(snapshot->pin))
-        pins.insert(snapshot->pin);
-    }
-    return [pins](const cache::ImagePin& pin) { return pins.contains(pin); };
+  [[nodiscard]] Pinner pinner() const {
+    if (!job_.options.pin) return Pinner::nobody;
+    if (request_.command.is_copy) return Pinner::publish;
+    return request_.name.version.empty() ? Pinner::name : Pinner::version;
   }
 
-  [[nodiscard]] LocalVersions versions() const {
-    return {job_.deps.snapshots.all(), request_.name.name};
+  void find_replaced(JobVersion* version) const {
+    const cache::PinTable& pins = job_.deps.pins.table();
+    const LocalVersions local = versions();
+    version->replaced =
+        pins_replaced_by(chosen_, pinner(), names_.history({request_.name.name}), local, pins);
+    if (version->replaced) version->spare = local.spare(version->replaced, pins);
   }
+
+  [[nodiscard]] LocalVersions versions() const { return names_.local(request_.name.name); }
 
   void add(const mirror::TreeBlob& blob) {
     files_.push_back(blob);
     job_.core.add(blob.whole.size, blob.whole.digest);
   }
 
-  /// Its blobs count as private until the end.
   JobStep follow_draft() {
-    if (auto trouble = co_await blobs_.set_publication(publication_)) co_return trouble;
+    if (auto trouble = co_await blobs_.close_cache(false)) co_return trouble;
     co_await finder_.learn_skipped(std::nullopt);
     const gossip::Gossip& gossip = job_.deps.core.distributor().gossip();
     Draft draft(job_.deps.lookups, request_.command.draft);
@@ -214,6 +206,12 @@ class PublicationSource final : public JobSource {
     if (!is_decoded) co_return "its manifest is damaged, or of a newer waggled";
     if (!digest.to_string().starts_with(request_.name.version))
       co_return "no node has this version";
+    // The index does not tell which version the name's newest publication is.
+    chosen_.version = digest.to_string();
+    if (publication_.is_public && !names_.history(request_.name).is_public(chosen_)) {
+      publication_.is_public = false;
+      if (auto trouble = finder_.refusal(publication_)) co_return trouble;
+    }
     if (!selection_.empty() && manifest_->entries.empty())
       co_return "no file matches; a pattern must match the whole path, as '*.json' does";
     version->outline = publication_.snapshot(request_.name.name, digest, *manifest_, shown);
@@ -242,6 +240,7 @@ class PublicationSource final : public JobSource {
   const JobContext& job_;
   PublicationRequest request_;
   PublicationBlobs blobs_{job_, request_.name.name};
+  PublicationNames names_{job_.deps};
   BaseRoom room_{job_.deps.core.inventory()};
   VersionFinder finder_{job_, request_, blobs_};
   PublishedVersion chosen_;

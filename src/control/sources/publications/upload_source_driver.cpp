@@ -40,7 +40,7 @@ class UploadSource final : public JobSource {
     beat();
     JobOutcome outcome = co_await blobs_.wait_until_ready();
     if (!outcome) outcome = co_await check_name();
-    if (!outcome) outcome = co_await blobs_.set_publication(publication_);
+    if (!outcome) outcome = co_await blobs_.close_cache(publication_.is_public);
     if (!outcome) outcome = co_await read_outline();
     if (outcome) co_return outcome;
     job_.core.add(manifest_.bytes());
@@ -48,6 +48,7 @@ class UploadSource final : public JobSource {
     co_await find_previous();
     version->outline.pin.name = request_.name.name;
     version->replaced = outdated_by(Digest());
+    version->spare = versions().spare(version->replaced, job_.deps.pins.table());
     const Estimate bytes = estimate();
     const std::uint64_t room = job_.deps.core.inventory().room_bytes();
     const bool is_undecided = bytes.certain <= room && bytes.certain + bytes.doubtful > room;
@@ -102,8 +103,7 @@ class UploadSource final : public JobSource {
     if (auto trouble = co_await take_name()) co_return trouble;
     Snapshot made =
         publication_.snapshot(request_.name.name, digest, manifest_, publication_.manifest);
-    made.pins_end_ms = next_.pins_end_ms;
-    made.follows_keep = true;
+    names_.set_terms(made, Pinner::publish, next_.pins_end_ms);
     for (const mirror::TreeBlob& blob : manifest_.blobs) {
       if (blob.delta.size > 0 && job_.deps.is_here(blob.delta.digest))
         made.parts.push_back({"", blob.delta.size, blob.delta.digest});
@@ -130,7 +130,8 @@ class UploadSource final : public JobSource {
   void ended() override {
     lock_.reset();
     // After a failure to write the pins, the version is announced nevertheless.
-    const bool is_listed = snapshot_ && job_.deps.snapshots.find(snapshot_->id()) == snapshot_;
+    const SnapshotPtr listed = snapshot_ ? job_.deps.snapshots.find(snapshot_->id()) : nullptr;
+    const bool is_listed = listed && Publication::of(*listed)->sequence == publication_.sequence;
     draft_.end(is_listed ? std::optional(publication_) : std::nullopt);
     if (!is_listed) blobs_.discard_written();
   }
@@ -141,7 +142,7 @@ class UploadSource final : public JobSource {
     std::uint64_t certain = 0;
     /// Besides, unless their digests show that the files are here already.
     std::uint64_t doubtful = 0;
-    std::uint64_t unproven_twins = 0;  ///< of those, the files that only have the size of another
+    std::uint64_t unproven_twins = 0;  ///< of those, the files that only have the size of others
   };
 
   void beat() {
@@ -226,16 +227,14 @@ class UploadSource final : public JobSource {
         is_valid ? "" : "the list of files is malformed; use a `waggle` of waggled's version");
   }
 
-  [[nodiscard]] LocalVersions versions() const {
-    return {job_.deps.snapshots.all(), request_.name.name};
-  }
+  [[nodiscard]] LocalVersions versions() const { return names_.local(request_.name.name); }
   [[nodiscard]] cache::PinTable::Filter outdated_by(const Digest& version) const {
     return versions().outdated_by(version, publication_.owner, upload_.keep,
                                   job_.deps.pins.table());
   }
 
-  /// Bundles and deltas tell of the previous version, so a public one takes none from a private
-  /// one.
+  /// Members of 0.5.0 serve a public version's bundles and deltas whole, so it takes none from a
+  /// private one.
   boost::asio::awaitable<void> find_previous() {
     const auto earlier = versions().of_owner(publication_.owner);
     if (earlier.empty()) co_return;
@@ -286,26 +285,44 @@ class UploadSource final : public JobSource {
     return files;
   }
 
+  /// True if a pinned or mounted version of any name may have the same bundles. With digests, it
+  /// has the same files.
+  [[nodiscard]] bool has_twin_tree() const {
+    const std::string version = has_digests() ? manifest_.version().to_string() : "";
+    const cache::Holds& holds = job_.deps.core.inventory().holds();
+    return std::ranges::any_of(job_.deps.snapshots.all(),
+                               [&, bytes = manifest_.bytes()](const auto& entry) {
+                                 const Snapshot& other = *entry.second;
+                                 return other.bytes == bytes && Publication::of(other) &&
+                                        other.version.starts_with(version) &&
+                                        holds.is_protected(other.files.front().digest);
+                               });
+  }
+
+  [[nodiscard]] bool has_digests() const {
+    return std::ranges::any_of(manifest_.entries,
+                               [](const TreeEntry& entry) { return entry.digest != Digest(); });
+  }
+
+  /// A file that is here already is compared, and not written.
   [[nodiscard]] Estimate estimate() const {
     Estimate bytes;
     std::set<std::pair<std::uint64_t, Digest>> kept = protected_files();
-    std::uint64_t twin_bytes_max = 0;  // a twin takes room only while it is written
+    const bool has_bundles = has_twin_tree();
     for (const TreeEntry& entry : manifest_.entries) {
       const TreeEntry* base = same_file_before(entry);
       const bool has_digest = entry.digest != Digest();
       if (base == nullptr || (has_digest && entry.digest != base->digest) ||
           !job_.deps.core.inventory().holds().is_protected(
               previous_->blobs[base->blob].whole.digest)) {
-        const bool is_twin = !kept.emplace(entry.size, entry.digest).second;
-        if (is_twin) twin_bytes_max = std::max(twin_bytes_max, entry.size);
+        const bool is_twin = !kept.emplace(entry.size, entry.digest).second ||
+                             (has_bundles && entry.size <= Bundler::small_bytes_max);
         if (!is_twin || !has_digest) (is_twin ? bytes.unproven_twins : bytes.certain) += entry.size;
       } else if (!has_digest && (entry.modified_seconds != base->modified_seconds ||
                                  entry.modified_seconds + 1 >= previous_seconds_)) {
         bytes.doubtful += entry.size;
       }
     }
-    bytes.certain += twin_bytes_max;
-    bytes.unproven_twins -= std::min(bytes.unproven_twins, twin_bytes_max);
     bytes.doubtful += bytes.unproven_twins;
     return bytes;
   }
@@ -316,10 +333,14 @@ class UploadSource final : public JobSource {
     if (auto trouble =
             co_await read(std::min<std::uint64_t>(delta_block_bytes, entry.size), block.get()))
       co_return trouble;
+    // The caller's digest only names a blob to compare with, which may be anybody's.
+    const TreeEntry claimed = entry;
+    const bool is_twin = job_.deps.core.inventory().size_here(claimed.digest) == claimed.size;
+    const TreeEntry* base = &claimed;
     const auto candidates = likely_bases(previous_large_, entry);
-    const TreeEntry* base = co_await find_base(&blobs_, candidates, &entry, *block);
+    if (!is_twin) base = co_await find_base(&blobs_, candidates, &entry, *block);
     // The delta takes up to half of the file's size.
-    if (base != nullptr &&
+    if (base != nullptr && !is_twin &&
         !BaseRoom(job_.deps.core.inventory())
              .may_use_base({{Digest(), entry.size}, {Digest(), entry.size / 2}, base->digest}))
       base = nullptr;
@@ -328,7 +349,8 @@ class UploadSource final : public JobSource {
     cache::BlobHandle base_file;
     if (base != nullptr) base_file = co_await blobs_.open(base->digest);
     if (base_file && base_file->size() != base->size) base_file = nullptr;
-    FileIntake intake(blobs_, entry.size, base_file, base == nullptr ? Digest() : base->digest);
+    FileIntake intake(blobs_, entry.size, base_file, base == nullptr ? Digest() : base->digest,
+                      !is_twin);
     for (std::uint64_t left = entry.size; left > 0;) {
       if (auto trouble = co_await intake.add(block)) co_return trouble;
       file->count(block->size());
@@ -340,8 +362,8 @@ class UploadSource final : public JobSource {
     mirror::TreeBlob blob;
     if (auto trouble = co_await intake.finish(&blob)) co_return trouble;
     job_.core.hold(blob.whole.digest);
-    if (base != nullptr && blob.whole.digest == base->digest)
-      keep_delta(previous_->blobs[base->blob], blob);
+    const TreeEntry* earlier = is_twin ? same_file_before(entry) : base;
+    if (earlier != nullptr) keep_delta(previous_->blobs[earlier->blob], blob);
     bundler_.add_large(entry, blob);
     co_return std::nullopt;
   }

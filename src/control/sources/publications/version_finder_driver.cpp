@@ -5,6 +5,7 @@
 #include "control/snapshots/local_versions.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "node/names/name_doubts_driver.hpp"
 
 namespace waggle::node {
 
@@ -33,7 +34,7 @@ std::string VersionFinder::not_found() const {
 
 JobStep VersionFinder::read_manifest(Publication publication,
                                      PublicationBlobs::Manifest* manifest) {
-  if (auto trouble = co_await blobs_.set_publication(publication)) co_return trouble;
+  if (auto trouble = co_await blobs_.close_cache(publication.is_public)) co_return trouble;
   const content::Piece& blob = publication.manifest;
   for (int attempt = 0; last_read_.first != blob.digest; ++attempt) {
     if (attempt == JobCore::attempts_max) co_return no_holder_problem;
@@ -58,8 +59,6 @@ boost::asio::awaitable<content::Holding> VersionFinder::examine(Publication publ
   const JobOutcome unread = co_await read_manifest(publication, &manifest);
   if (unread) co_return std::min(Holding::doubtful, distributor.holding_of(*weakest));
   if (!manifest) co_return holding;  // the job reports that
-  // The caller's directory may be the last copy, which an older version must not replace.
-  if (job_.options.only_lists) co_return holding;
   for (const mirror::TreeBlob& blob : manifest->blobs) {
     if (is_arriving && holding == Holding::whole && !distributor.is_available(blob.whole.digest))
       co_await job_.blobs.announced(blob.whole.digest);
@@ -67,15 +66,51 @@ boost::asio::awaitable<content::Holding> VersionFinder::examine(Publication publ
     if (its < holding) *weakest = blob.whole.digest;
     holding = std::min(holding, its);
   }
-  co_return holding;
+  if (holding == Holding::whole || job_.target == nullptr || job_.options.needs_cache())
+    co_return holding;
+  // The directory may be the last copy.
+  TargetTree tree{std::make_shared<mirror::TreeManifest>(manifest->select(job_.options.filter)),
+                  publication.sole_reader()};
+  tree.guard.may_be_last_copy = true;
+  const bool has_all = co_await job_.target->may_have_all(&tree);
+  co_return has_all ? Holding::whole : holding;
+}
+
+boost::asio::awaitable<PublicationBlobs::Manifest> VersionFinder::manifest_if_held(
+    Publication publication) {
+  if (refusal(publication) || !job_.deps.store.is_available(publication.manifest.digest))
+    co_return nullptr;
+  blobs_.adopt(publication.manifest);
+  const auto manifest = co_await blobs_.read_manifest(publication.manifest);
+  co_return manifest ? *manifest : nullptr;
+}
+
+boost::asio::awaitable<mirror::TreeGuard> VersionFinder::guard_for(
+    const mirror::TreeManifest* chosen) {
+  if (newer_.empty()) co_return mirror::TreeGuard();
+  std::vector<PublicationBlobs::Manifest> manifests;
+  for (const PublishedVersion& one : newer_) {
+    if (newer_.size() > skipped_versions_max) break;
+    if (auto manifest = co_await manifest_if_held(one.publication)) manifests.push_back(manifest);
+  }
+  if (manifests.size() == newer_.size()) co_return mirror::TreeGuard::keeping(manifests, *chosen);
+  manifests.clear();
+  for (const PublishedVersion& one : older_) {
+    if (manifests.size() == skipped_versions_max) break;
+    if (auto manifest = co_await manifest_if_held(one.publication)) manifests.push_back(manifest);
+  }
+  co_return mirror::TreeGuard::keeping_all_but(manifests, *chosen);
 }
 
 JobStep VersionFinder::choose(PublishedVersion* chosen) {
   constexpr Duration settling_time_max = std::chrono::seconds(60);
   std::vector<PublishedVersion> versions =
       names_.history(request_.name).versions(request_.name.version);
-  if (versions.empty()) co_return not_found();
+  const std::string doubt = job_.deps.doubts.doubt();
+  if (versions.empty()) co_return not_found() + (doubt.empty() ? "" : "; " + doubt);
   if (auto trouble = refusal(versions.front().publication)) co_return trouble;
+  if (!doubt.empty())
+    job_.progress.warn(doubt + ", so a newer version or a removal may be unknown here");
   *chosen = versions.front();
   // A second run follows damage, which must not pass as an older version.
   if (versions.size() == 1 || job_.core.is_second_run()) co_return std::nullopt;
@@ -92,7 +127,10 @@ JobStep VersionFinder::choose(PublishedVersion* chosen) {
       if (choice.is_settled()) doubted = weakest;
       choice.tell(holding);
     }
-    *chosen = versions[choice.chosen()];
+    const auto taken = versions.begin() + static_cast<std::ptrdiff_t>(choice.chosen());
+    *chosen = *taken;
+    newer_.assign(versions.begin(), taken);
+    older_.assign(std::next(taken), versions.end());
     if (choice.is_settled()) break;
     Distributor& distributor = job_.deps.core.distributor();
     const auto has_news = [&, seen = distributor.holding_of(doubted)] {
@@ -102,11 +140,10 @@ JobStep VersionFinder::choose(PublishedVersion* chosen) {
     co_await job_.blobs.until(has_news, std::chrono::seconds(2));
     if (job_.core.has_failed() || steady_now() >= end) co_return no_holder_problem;
   }
-  if (chosen->publication == versions.front().publication) co_return std::nullopt;
-  if (refusal(chosen->publication)) co_return no_holder_problem;
   // The same files may have been published again, with other times.
-  const auto same = names_.history({request_.name.name, chosen->version}).versions(chosen->version);
-  if (same.empty() || same.front().publication != versions.front().publication)
+  std::erase_if(newer_, std::bind_front(&PublishedVersion::is_same_version, chosen));
+  if (refusal(chosen->publication)) co_return no_holder_problem;
+  if (!newer_.empty())
     job_.progress.warn("no live node has the newest version, so this is " + chosen->version);
   co_return std::nullopt;
 }

@@ -23,8 +23,11 @@ class VersionFinder {
 
   /// By the content::VersionChoice. Fails unless the caller may read the result.
   [[nodiscard]] JobStep choose(PublishedVersion* chosen);
-  /// Makes it the publication of the blobs, and reads its manifest. That is null if it cannot be
-  /// decoded.
+  /// Fails unless the caller may read the publication.
+  [[nodiscard]] JobOutcome refusal(const Publication& publication) const;
+  /// What a directory has to keep, if choose() has passed over newer versions.
+  boost::asio::awaitable<mirror::TreeGuard> guard_for(const mirror::TreeManifest* chosen);
+  /// The manifest is null if it cannot be decoded.
   [[nodiscard]] JobStep read_manifest(Publication publication,
                                       PublicationBlobs::Manifest* manifest);
   /// Reads the manifests between this node's newest version and the wanted one. @param wanted
@@ -34,8 +37,9 @@ class VersionFinder {
   [[nodiscard]] std::vector<mirror::TreeBlob> chain_to(const mirror::TreeBlob& blob) const;
 
  private:
-  [[nodiscard]] JobOutcome refusal(const Publication& publication) const;
   [[nodiscard]] std::string not_found() const;
+  /// Null if no live node has it, or the caller may not read it.
+  boost::asio::awaitable<PublicationBlobs::Manifest> manifest_if_held(Publication publication);
   /// @param is_arriving  announcements of its blobs may be under way
   /// @param weakest  is set to the blob that decides
   boost::asio::awaitable<content::Holding> examine(Publication publication, bool is_arriving,
@@ -47,6 +51,8 @@ class VersionFinder {
   PublicationNames names_{job_.deps};
   std::pair<Digest, PublicationBlobs::Manifest> last_read_;
   std::map<Digest, mirror::TreeBlob> skipped_;
+  std::vector<PublishedVersion> newer_;  ///< than the chosen one, if they have other files
+  std::vector<PublishedVersion> older_;
 };
 
 }  // namespace waggle::node

@@ -78,9 +78,9 @@ bool XetTerms::is_revoked(const XetGrant& grant) const {
   const std::string key = xet_file_key(grant);
   if (grant.home == deps_.store.holder_name()) return early_.is_revoked(key, grant.issued_ms);
   // A load balancer spreads the requests, and the home may have sent wrong terms.
-  const auto told = deps_.lookups.last(xet_revoked_prefix + grant.home + " " + key);
-  unsigned long long until = 0;
-  return told && parse_decimal(told->media_type, until) && grant.issued_ms <= until;
+  const auto until = deps_.lookups.refuted_at(content::Refuted::terms,
+                                              xet_revoked_prefix + grant.home + " " + key);
+  return until && grant.issued_ms <= *until;
 }
 
 content::Async<XetTerms::Term> XetTerms::get(HttpExchange* client, XetGrant grant,
@@ -221,8 +221,8 @@ void XetTerms::settle(const std::string& key, TermChain proven) {
   const bool had_marks = early_.has_marks(key);
   const std::uint64_t now = unix_now_ms();
   if (early_.settle(now, key, proven)) {
-    deps_.lookups.keep(xet_revoked_prefix + deps_.store.holder_name() + " " + key,
-                       {Digest(), 0, std::to_string(now)}, content::SharedLookups::Reach::cluster);
+    deps_.lookups.refute(content::Refuted::terms,
+                         xet_revoked_prefix + deps_.store.holder_name() + " " + key, {}, now);
   }
   if (had_marks) save_soon();
 }

@@ -53,27 +53,46 @@ ops::DrainInfo DrainControl::start(bool stays) {
   ended_at_.reset();
   core_.distributor().drain(core_.now());
   core_.pump();
+  if (!std::exchange(is_in_prelude_, true)) spawn(timer_.get_executor(), hand_over());
+  return progress();
+}
+
+boost::asio::awaitable<void> DrainControl::hand_over() {
+  prelude_status_ = {};
+  if (prelude_) co_await prelude_(&prelude_status_);
+  is_in_prelude_ = false;
+  if (!prelude_status_.problem.empty()) co_return;
   const bool was_active = is_active();
   table_.begin_handover();
   if (const std::uint64_t count = table_.handover().objects; count > 0 && !was_active)
     logger(LogModule::objects).info("draining: handing {} objects over to other nodes", count);
-  return progress();
+}
+
+objects::HandoverStatus DrainControl::status() const {
+  objects::HandoverStatus status = table_.handover();
+  if (is_in_prelude_ || !prelude_status_.problem.empty()) {
+    status.state = is_in_prelude_ ? DrainState::running : DrainState::failed;
+    status.problem = is_in_prelude_ ? "" : prelude_status_.problem;
+  }
+  return status;
 }
 
 ops::DrainInfo DrainControl::progress() {
   follow(true);
-  const objects::HandoverStatus status = table_.handover();
+  const objects::HandoverStatus status = this->status();
   return {drain_state_text(awaits_mark() ? DrainState::running : status.state),
           stays_,
           status.objects,
           status.objects_left,
           status.bytes,
           status.bytes_left,
-          status.problem};
+          status.problem,
+          prelude_status_.count,
+          prelude_status_.left_count};
 }
 
 bool DrainControl::is_active() const {
-  const DrainState state = table_.handover().state;
+  const DrainState state = status().state;
   return state == DrainState::running || state == DrainState::done;
 }
 
@@ -82,7 +101,7 @@ bool DrainControl::awaits_mark() const {
 }
 
 void DrainControl::record_end() {
-  const objects::HandoverStatus status = table_.handover();
+  const objects::HandoverStatus status = this->status();
   const bool is_done = status.state == DrainState::done;
   ended_at_ = core_.now();
   ++mark_writes_;
@@ -112,7 +131,7 @@ void DrainControl::record_end() {
 
 void DrainControl::follow(bool is_watched) {
   if (!is_following_) return;
-  const DrainState state = table_.handover().state;
+  const DrainState state = status().state;
   if (state == DrainState::failed) {
     is_following_ = false;
     record_end();

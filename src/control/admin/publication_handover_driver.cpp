@@ -1,0 +1,107 @@
+// This node keeps its pins, so a drain that fails or a node that returns has lost nothing.
+#include "control/admin/publication_handover_driver.hpp"
+
+#include "control/commands/cluster_commands_driver.hpp"
+#include "control/commands/node_selector.hpp"
+#include "control/jobs/cache_jobs_driver.hpp"
+#include "control/jobs/content_jobs_driver.hpp"
+#include "control/reports/cluster_reports_driver.hpp"
+#include "node/core/core_loop_driver.hpp"
+
+#include <algorithm>
+
+namespace waggle::node {
+
+namespace asio = boost::asio;
+
+std::vector<SnapshotPtr> PublicationHandover::pinned() const {
+  const auto gone = deps_.jobs.publications().reconcile();
+  std::vector<SnapshotPtr> found;
+  for (const auto& [name, versions] : LocalVersions::by_name(deps_.cache.snapshots().all())) {
+    for (const LocalVersions::Version& one : versions) {
+      const auto is_it = [&](const mirror::PublicationName& other) {
+        return other.name == one.snapshot->pin.name && other.version == one.snapshot->version;
+      };
+      if (pinner_of(*one.snapshot, deps_.cache.pins()) != Pinner::nobody &&
+          std::ranges::none_of(gone, is_it))
+        found.push_back(one.snapshot);
+    }
+  }
+  std::ranges::reverse(found);
+  return found;
+}
+
+std::vector<Taker> PublicationHandover::takers_of(const Snapshot& snapshot,
+                                                  const ClusterAnswers& answers) const {
+  std::vector<Taker> takers;
+  for (const ClusterAnswers::Node& node : answers.nodes) {
+    const gossip::Member* member = deps_.core.distributor().gossip().find(node.id);
+    if (member == nullptr || member->is_self || member->draining) continue;
+    Taker& taker = takers.emplace_back(Taker{node.id, node.zone});
+    if (!node.report) continue;
+    for (const NameRow& row : node.report->rows) {
+      if (row.name != snapshot.pin.name || row.version != snapshot.version ||
+          row.selection != snapshot.selection || !row.is_complete)
+        continue;
+      taker.has_copy = true;
+      taker.has_pin = row.is_pinned;
+    }
+  }
+  return takers;
+}
+
+asio::awaitable<std::string> PublicationHandover::hand_over(SnapshotPtr snapshot,
+                                                            std::vector<Taker> takers) {
+  // Its time may have run out while others were handed over.
+  const Pinner pinner = pinner_of(*snapshot, deps_.cache.pins());
+  if (pinner == Pinner::nobody) co_return "";
+  const bool adds_copy = pinner == Pinner::publish && !handed_.contains(snapshot->id());
+  std::string problem = "no other node stays";
+  for (const HandoverStep& step : plan_handover(*snapshot, pinner, adds_copy, std::move(takers))) {
+    const ops::CommandStart started = deps_.commands.start_on(step.to, step.command);
+    if (started.problem.empty()) co_await deps_.commands.wait_for_end(started.id, Duration::max());
+    const auto result = deps_.commands.find(started.id);
+    if (result && result->has_succeeded()) {
+      handed_.insert(snapshot->id());
+      co_return "";
+    }
+    problem = result && !result->nodes.empty()
+                  ? result->nodes.front().name + ": " + result->nodes.front().progress.problem
+                  : started.problem;
+  }
+  co_return problem;
+}
+
+asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* status) {
+  constexpr std::size_t named_max = 5;
+  const auto has_no_pinning_job = [this] {
+    return std::ranges::none_of(deps_.jobs.table().all(), [](const auto& entry) {
+      const ops::NodeCommand& command = entry.second.command;
+      return command.pin && mirror::PublicationName::is_meant(command.what) &&
+             !entry.second.progress->has_ended();
+    });
+  };
+  co_await deps_.core.waits().until(has_no_pinning_job);
+  const std::vector<SnapshotPtr> snapshots = pinned();
+  status->count = status->left_count = snapshots.size();
+  if (snapshots.empty()) co_return;
+  std::string unused;
+  const auto everybody = NodeSelector::parse("*", unused);
+  const ClusterAnswers answers = co_await deps_.reports.ask(&everybody.value(), true);
+  std::size_t failure_count = 0;
+  std::string failures;
+  for (const SnapshotPtr& snapshot : snapshots) {
+    const std::string problem = co_await hand_over(snapshot, takers_of(*snapshot, answers));
+    if (problem.empty()) --status->left_count;
+    if (!problem.empty() && ++failure_count <= named_max)
+      failures += (failures.empty() ? "" : ", ") + snapshot->pin.name + "@" +
+                  key_digits_of(snapshot->version) + " (" + problem + ")";
+  }
+  if (failure_count > named_max)
+    failures += " and " + std::to_string(failure_count - named_max) + " more";
+  if (failure_count > 0)
+    status->problem = "no other node has taken the pinned " + failures +
+                      "; add a node with room, or give a publication up with `waggle unpin NAME`";
+}
+
+}  // namespace waggle::node
