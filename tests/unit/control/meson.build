@@ -15,5 +15,7 @@ unit_programs += {'control': {'sources': files(
   'snapshots/snapshot_test.cpp',
   'snapshots/volume_life_test.cpp',
   'sources/publications/name_history_test.cpp',
+  'sources/publications/name_world.cpp',
+  'sources/publications/promises_test.cpp',
   'sources/publications/publication_test.cpp',
 ), 'dependencies': [daemon_dep]}}

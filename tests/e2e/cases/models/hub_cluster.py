@@ -4,6 +4,7 @@ import collections
 import contextlib
 import http.client
 import os
+import pathlib
 import shutil
 import signal
 import time
@@ -120,6 +121,7 @@ def _(context):
     hub.corrupt(repo.files()["bad.bin"], 5000, times=1)
     wait_until_served(node.huggingface, repo)
     node.kill9()
+    pathlib.Path(node.config["node"]["data_dir"], "names").unlink()  # as if further names had displaced these
     node.start().wait_ready()
     resumed = http_get(file_url(node.huggingface, repo, "bad.bin"), {"Range": "bytes=10000-"})
     expect(resumed.status == 200 and resumed.body == content, f"status {resumed.status}, not the whole file")

@@ -60,6 +60,7 @@ def _(context):
     for node in (first, second):
         wait_for(lambda node=node: read_at(image, node, offset) == image.body[offset:offset + 8], 30,
                  f"{node.name} serves the right bytes")
+    expect_equal(second.metrics().total("waggle_name_records", kind="refutations"), 1, "the facts that are never evicted")
 
 
 @case("storage that ignores ranges sends a layer once, and not once for each read")

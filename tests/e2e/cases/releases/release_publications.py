@@ -12,6 +12,8 @@ from harness.origins.image import MIB
 from harness.runner.cases import Skip, case, expect, expect_equal
 from harness.runner.process import wait_for
 
+from ..publications.publish_names import step
+from ..publications.publish_privacy import TOKEN, by_digest, expect_no_token
 from .release_builds import builds, expect_no_blame, needs_release, release_version, switch
 from .release_snapshots import expect_same, mounts
 
@@ -139,3 +141,61 @@ def _(context):
 @case("a user's private publication and mount of this build keep their owner after a rollback")
 def _(context):
     check_users(context, *reversed(builds()))
+
+
+@case("what the release has left open closes after an upgrade: a withdrawn version, a removed file, and a private one")
+def _(context):
+    needs_release((0, 5, 0), "rm --all of a version")
+    old, new = builds()
+    cluster, _ = start(context, old, old)
+    (first, second), other = cluster.nodes, User(context.scratch, 1002)
+    source = step(context)
+    withdrawn = describe_tree(source)["weights"][0]
+    old.must(first, "publish", source, "waggle://withdrawn", "--public")
+    other.run(second, "mount", "waggle://withdrawn", "mount")
+    os.utime(f"{source}/weights", (10**9, 10**9))
+    old.must(first, "publish", source, "waggle://withdrawn")
+    for _ in range(20):
+        old.must(first, "publish", step(context, 9), "waggle://withdrawn")
+    tree = write_tree(context.scratch.dir("tree"), {".env": TOKEN, "config": os.urandom(3000), "large": os.urandom(MIB)})
+    for name, options in ((NAME, ("--public", "--exclude", ".env")), ("waggle://private", ("--exclude", "config"))):
+        removed = old.json(first, "publish", write_tree(tree, {"large": os.urandom(MIB)}), name, "--public")["version"]
+        old.must(first, "publish", tree, name, *options, "--all")
+        old.must(first, "rm", "--all", f"{name}@{removed}")
+    switch(context.scratch, cluster, new, new)
+    wait_for(lambda: other.execute("test", "-r", "mount/weights").returncode != 0, 20, "the mount is closed", 0.2)
+    for node in cluster.nodes:
+        other.run(node, "get", NAME, "-o", node.name)
+        expect_no_token(other, node)
+        expect_equal([by_digest(node, digest) for digest in (withdrawn, describe_tree(tree)["large"][0])], [None, None],
+                     "the private files")
+        expect(by_digest(node, describe_tree(f"{other.home}/{node.name}")["large"][0]), "a public file is closed")
+
+
+@case("a version that this build makes private stays closed on the release's node, also after rm")
+def _(context):
+    needs_release((0, 5, 0), "name records")
+    old, new = builds()
+    cluster, source = start(context, new, old)
+    (first, second), other = cluster.nodes, User(context.scratch, 1002)
+    new.must(first, "publish", source, NAME, "--public")
+    other.run(second, "mount", NAME, "mount")
+    os.utime(f"{source}/weights", (10**9, 10**9))
+    version = new.json(first, "publish", source, NAME)["version"]
+    new.must(first, "rm", f"{NAME}@{version}")
+    switch(context.scratch, cluster, new, old)
+    wait_for(lambda: other.execute("test", "-r", "mount/weights").returncode != 0, 20, "the mount is closed", 0.2)
+    other.run(second, "get", NAME, status=1)
+
+
+@case("a pin of the release's publish ends by a later --keep on another node, and an operator's stays")
+def _(context):
+    old, new = builds()
+    cluster, source = start(context, old, old, old)
+    first, second, third = cluster.nodes
+    version = old.json(first, "publish", source, NAME)["version"]
+    old.must(third, "warm", "--pin", NAME)
+    switch(context.scratch, cluster, new, new, new)
+    new.must(second, "publish", step(context), NAME, "--keep", "1")
+    wait_for(lambda: not versions(new, first), 30, "the pin has ended", 0.3)
+    expect_equal(set(versions(new, third)), {version}, "the operator's pins")

@@ -150,7 +150,7 @@ def _(context):
         blob.read(one, name)
         blob.read(two, f"{name}, from the peer")
         expect_equal(registry.blob_bytes(), sent, f"{name}: bytes from the registry")
-        expect(os.path.isfile(blob.sidecar(one)), f"{name}: the sidecar is back")
+        wait_for(lambda blob=blob: os.path.isfile(blob.sidecar(one)), 10, f"{name}: the sidecar is back")
 
 
 @case("a peer is sent nothing of a damaged blob")

@@ -11,6 +11,19 @@ using node::test::NameWorld;
 
 namespace {
 
+std::optional<PublishedVersion> version_of(NameWorld& names, std::size_t at,
+                                           const std::string& name) {
+  const auto resolved = names.resolve(at, name);
+  return resolved ? std::optional(resolved->version) : std::nullopt;
+}
+
+/// A version with new files. nullopt if it is refused.
+std::optional<PublishedVersion> publish_new(NameWorld& names, std::size_t at,
+                                            const std::string& name, std::uint32_t user,
+                                            std::uint64_t ttl_ms = 0) {
+  return names.publish(at, name, user, {{"a", names.new_digest().hex()}}, {.ttl_ms = ttl_ms});
+}
+
 class NameHistory {
  public:
   explicit NameHistory(std::uint64_t seed) : names_(seed) {}
@@ -49,7 +62,7 @@ class NameHistory {
     if (!names_.is_ready(at)) return;
     const std::string name = "waggle://" + std::to_string(below(2));
     Expected& expected = expected_[name];
-    const auto resolved = names_.resolve(at, name);
+    const auto resolved = version_of(names_, at, name);
     const std::size_t kind = below(10);
     if (kind < 6 && is_split_) expected = {expected.versions, std::nullopt, false};
     if (kind < 5) {
@@ -59,21 +72,20 @@ class NameHistory {
       remove(at, name, resolved && below(2) == 0 ? resolved->version : "");
     } else if (kind < 8) {
       if (resolved && resolved->is_recorded)
-        names_.disks[at].copies[name].push_back({*resolved, below(2) == 0});
+        names_.fetch(at, name, *resolved, below(2) == 0 ? node::Pinner::publish : node::Pinner::nobody);
     } else if (kind == 8) {
-      tags_.push_back(names_.new_version().publication.manifest.digest);
+      tags_.push_back(names_.new_digest());
       are_tags_ordered_ = are_tags_ordered_ && !is_split_;
       names_.pin_tag(at, tags_.back());
     } else {
-      std::erase_if(names_.disks[at].copies[name],
-                    [](const auto& copy) { return !copy.is_pinned; });
-      if (below(2) == 0) names_.disks[at].pins.clear();
+      names_.evict(at, 1);
+      if (below(2) == 0) names_.machines[at].tags.clear();
     }
   }
 
   void publish(std::size_t at, const std::string& name, std::uint32_t user) {
     Expected& expected = expected_[name];
-    const auto version = names_.publish(at, name, user, below(4) == 0 ? 1 : 0);
+    const auto version = publish_new(names_, at, name, user, below(4) == 0 ? 1 : 0);
     if (expected.owner) REQUIRE(version.has_value() == (user == expected.owner));
     if (!version) return;
     expected.versions.push_back(*version);
@@ -100,7 +112,7 @@ class NameHistory {
       names_.crash(at);
       if (below(4) > 0 || is_split_) return;
       world.node(at).wipe();
-      names_.disks.erase(at);
+      names_.machines.erase(at);
     } else if (kind == 2) {
       start(at);
     } else if (kind == 3 && size() < 5) {
@@ -114,7 +126,7 @@ class NameHistory {
       for (std::size_t other = 0; other < size(); ++other) names_.crash(other);
       for (std::size_t other = 0; other < size(); ++other) start(other);
     } else {
-      for (auto& [index, disk] : names_.disks) disk.indexed.clear();
+      for (auto& [index, machine] : names_.machines) machine.indexed.clear();
     }
   }
 
@@ -131,18 +143,20 @@ class NameHistory {
   }
 
   std::string version_at(std::size_t at, const std::string& name) {
-    const auto found = names_.resolve(at, name);
-    return found ? found->publication.manifest.digest.to_string() : "";
+    const auto found = version_of(names_, at, name);
+    return found ? found->version : "";
   }
 
   void check(std::size_t at, const std::string& name, Expected& expected) {
     const std::string version = version_at(at, name);
     REQUIRE(version == version_at(names_.side_of(at).front(), name));
     if (is_split_) return;
-    for (const NameWorld::Copy& copy : names_.disks[at].copies[name]) {
-      REQUIRE(!removed_.contains(copy.version.publication.manifest.digest));
-      REQUIRE(!(copy.is_pinned && copy.version.pins_end_ms > 0 &&
-                copy.version.pins_end_ms + 5000 < names_.now_ms(at)));
+    const node::LocalVersions copies = names_.local(at, name);
+    for (const node::LocalVersions::Version& copy : copies.all()) {
+      const std::uint64_t end_ms = copy.snapshot->pins_end_ms;
+      REQUIRE(!removed_.contains(copy.publication.manifest.digest));
+      REQUIRE(!(pinner_of(*copy.snapshot, names_.machines[at].pins) != node::Pinner::nobody &&
+                end_ms > 0 && end_ms + 5000 < names_.now_ms(at)));
     }
     if (!expected.owner && !version.empty()) expected.owner = names_.history(at, name).owner();
     if (expected.owner) REQUIRE(names_.history(at, name).owner() == expected.owner);
@@ -202,11 +216,11 @@ TEST_SUITE("control/names") {
     NameWorld names(1);
     names.world.node(0).side = 1;
     names.world.run_for(6s);
-    const auto first = names.publish(0, "waggle://a", 1002).value();
-    const auto second = names.publish(1, "waggle://a", 1001).value();
+    const auto first = publish_new(names, 0, "waggle://a", 1002).value();
+    const auto second = publish_new(names, 1, "waggle://a", 1001).value();
     names.world.node(0).side = 0;
     names.world.run_for(6s);
-    CHECK(names.resolve(2, "waggle://a").value().version == first.version);
+    CHECK(version_of(names, 2, "waggle://a").value().version == first.version);
     CHECK(names.history(2, "waggle://a").versions(second.version).size() == 1);
   }
 
@@ -215,20 +229,21 @@ TEST_SUITE("control/names") {
     NameWorld names(1, 2);
     node::NameChanges changes;
     for (std::size_t number = 0; number < PublicationHistory::names_per_user_max; ++number) {
-      PublishedVersion one = names.new_version();
+      const Digest digest = names.new_digest();
+      PublishedVersion one{.publication = {{digest, 1}}, .version = digest.to_string(), .keep = 2};
       one.publication.owner = 1001;
       one.publication.sequence = 1;
       one.pins_end_ms = number == 7 ? 1 : 0;
       changes.push_back(names.history(0, "waggle://" + std::to_string(number)).record(one).front());
     }
     names.write(0, changes);
-    CHECK(!names.publish(0, "waggle://new", 1001));
-    CHECK(names.publish(0, "waggle://1", 1001));
-    CHECK(names.publish(0, "waggle://other", 1002));
+    CHECK(!publish_new(names, 0, "waggle://new", 1001));
+    CHECK(publish_new(names, 0, "waggle://1", 1001));
+    CHECK(publish_new(names, 0, "waggle://other", 1002));
     changes = PublicationHistory::expired_of(names.records(0), 1001, names.now_ms(0),
                                              [](const Digest&) { return false; });
     CHECK(changes.size() == 1);
     names.write(0, changes);
-    CHECK(names.publish(0, "waggle://new", 1001));
+    CHECK(publish_new(names, 0, "waggle://new", 1001));
   }
 }
