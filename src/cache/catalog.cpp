@@ -63,6 +63,7 @@ void Catalog::insert(CopyKey key, CopyEntry entry) {
   erase(key);
   bytes_ += entry.bytes;
   reserved_ += entry.reserved;
+  if (key.origin && entry.users > 0) arriving_bytes_ += entry.size;
   if (!key.origin) ++blob_count_;
   overhead_ += overhead_of(entry.size);
   list(copies_.emplace(std::move(key), std::move(entry)).first);
@@ -72,6 +73,7 @@ bool Catalog::erase(Copies::iterator copy) {
   if (copy == copies_.end()) return false;
   bytes_ -= copy->second.bytes;
   reserved_ -= copy->second.reserved;
+  if (copy->first.origin && copy->second.users > 0) arriving_bytes_ -= copy->second.size;
   if (!copy->first.origin) --blob_count_;
   overhead_ -= overhead_of(copy->second.size);
   unlist(copy);
@@ -130,6 +132,7 @@ Result<void> Catalog::begin(TimePoint now, const Digest& digest, const std::stri
   copy->second.reserved = missing;
   copy->second.users = 1;
   reserved_ += missing;
+  arriving_bytes_ += size;
   use(copy, now);
   return {};
 }
@@ -157,6 +160,7 @@ void Catalog::end(TimePoint now, const Digest& digest, const std::string& origin
   const auto copy = copies_.find({digest, origin});
   if (copy == copies_.end() || copy->second.users == 0) return;
   reserved_ -= std::exchange(copy->second.reserved, 0);
+  arriving_bytes_ -= copy->second.size;
   copy->second.users = 0;
   use(copy, now);
 }
@@ -244,6 +248,7 @@ const CopyEntry* Catalog::find_partial(const Digest& digest, const std::string& 
 void Catalog::check_invariants() const {
   std::uint64_t bytes = 0;
   std::uint64_t reserved = 0;
+  std::uint64_t arriving = 0;
   std::size_t blobs = 0;
   std::size_t listed = 0;
   std::uint64_t overhead = 0;
@@ -261,10 +266,11 @@ void Catalog::check_invariants() const {
     const BlobLayout layout(entry.size);
     WAGGLE_ASSERT(entry.held.size() == layout.chunk_count());
     WAGGLE_ASSERT(entry.bytes == bytes_of(entry.held, layout));
+    arriving += entry.users > 0 ? entry.size : 0;
     WAGGLE_ASSERT(entry.reserved == (entry.users > 0 ? entry.size - entry.bytes : 0));
   }
   WAGGLE_ASSERT(bytes == bytes_ && reserved == reserved_ && blobs == blob_count_);
-  WAGGLE_ASSERT(by_use_.size() == listed && overhead == overhead_);
+  WAGGLE_ASSERT(by_use_.size() == listed && overhead == overhead_ && arriving == arriving_bytes_);
 }
 
 }  // namespace waggle::cache

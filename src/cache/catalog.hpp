@@ -81,6 +81,8 @@ class Catalog {
   [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   /// Bytes promised to downloads and not written yet.
   [[nodiscard]] std::uint64_t reserved() const { return reserved_; }
+  /// The whole sizes of the running downloads.
+  [[nodiscard]] std::uint64_t arriving_bytes() const { return arriving_bytes_; }
 
   /// A complete blob that was found at start. Counts even beyond the quota: it is there.
   void add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned = false);
@@ -174,6 +176,7 @@ class Catalog {
   std::uint64_t bytes_ = 0;
   std::uint64_t overhead_ = 0;
   std::uint64_t pinned_disk_bytes_ = 0;
+  std::uint64_t arriving_bytes_ = 0;
   std::uint64_t segment_bytes_ = 0;
   std::uint64_t reserved_ = 0;
   std::size_t blob_count_ = 0;

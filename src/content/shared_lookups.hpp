@@ -64,6 +64,11 @@ class SharedLookups {
   [[nodiscard]] virtual bool has_room_for_logins() const { return true; }
   /// Records the value for last().
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
+  /// The same for a name that can move, when its origin has just answered. It outranks what others
+  /// have seen before, also if that arrives later.
+  virtual void confirm(std::string_view name, const NamedBlob& value, Reach reach) {
+    keep(name, value, reach);
+  }
   /// The value that a node kept last, however long ago. Does no I/O.
   [[nodiscard]] virtual std::optional<NamedBlob> last(std::string_view name) const = 0;
   /// The versions that nodes hold under the name, whatever last() is; the newest first. Does no

@@ -199,6 +199,9 @@ FileResult<void> LocalTree::add(const std::string& relative) {
     entry.modified_seconds = static_cast<std::uint64_t>(std::max<std::int64_t>(status.st_mtime, 0));
     if (entry.size > limits::blob_bytes_max)
       return FileError{mirror::quote_name(path) + " is larger than the limit of 1 TiB"};
+    // Now, because waggled may give an old version up for the first file.
+    if (entry.size > 0 && ::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) != 0)
+      return tree_read_error(path);
   } else if (S_ISLNK(status.st_mode)) {
     std::error_code error;
     entry.kind = TreeEntry::Kind::link;

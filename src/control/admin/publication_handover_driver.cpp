@@ -7,6 +7,7 @@
 #include "control/jobs/content_jobs_driver.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "node/names/name_doubts_driver.hpp"
 
 #include <algorithm>
 
@@ -16,8 +17,9 @@ namespace asio = boost::asio;
 
 std::vector<SnapshotPtr> PublicationHandover::pinned() const {
   const auto gone = deps_.jobs.publications().reconcile();
-  std::vector<SnapshotPtr> found;
+  std::vector<std::vector<SnapshotPtr>> names;
   for (const auto& [name, versions] : LocalVersions::by_name(deps_.cache.snapshots().all())) {
+    std::vector<SnapshotPtr>& found = names.emplace_back();
     for (const LocalVersions::Version& one : versions) {
       const auto is_it = [&](const mirror::PublicationName& other) {
         return other.name == one.snapshot->pin.name && other.version == one.snapshot->version;
@@ -27,8 +29,7 @@ std::vector<SnapshotPtr> PublicationHandover::pinned() const {
         found.push_back(one.snapshot);
     }
   }
-  std::ranges::reverse(found);
-  return found;
+  return handover_order(names);
 }
 
 std::vector<Taker> PublicationHandover::takers_of(const Snapshot& snapshot,
@@ -84,7 +85,12 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   co_await deps_.core.waits().until(has_no_pinning_job);
   const std::vector<SnapshotPtr> snapshots = pinned();
   status->count = status->left_count = snapshots.size();
-  if (snapshots.empty()) co_return;
+  if (snapshots.empty()) co_return deps_.jobs.doubts().announce_drained();
+  if (deps_.core.is_paused()) {
+    status->problem =
+        "this node is paused, so no other can take its publications; run `waggle resume`";
+    co_return;
+  }
   std::string unused;
   const auto everybody = NodeSelector::parse("*", unused);
   const ClusterAnswers answers = co_await deps_.reports.ask(&everybody.value(), true);
@@ -99,9 +105,11 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   }
   if (failure_count > named_max)
     failures += " and " + std::to_string(failure_count - named_max) + " more";
+  if (failure_count == 0) deps_.jobs.doubts().announce_drained();
   if (failure_count > 0)
-    status->problem = "no other node has taken the pinned " + failures +
-                      "; add a node with room, or give a publication up with `waggle unpin NAME`";
+    status->problem =
+        "no other node has taken the pinned " + failures +
+        "; add a node with room, or give a version up with `waggle unpin NAME@VERSION`";
 }
 
 }  // namespace waggle::node

@@ -32,7 +32,6 @@ class PublicationHandover {
   boost::asio::awaitable<void> run(DrainControl::PreludeStatus* status);
 
  private:
-  /// Oldest first, so that a taker's `--keep` ends the same ones as this node's would.
   [[nodiscard]] std::vector<SnapshotPtr> pinned() const;
   [[nodiscard]] std::vector<Taker> takers_of(const Snapshot& snapshot,
                                              const ClusterAnswers& answers) const;

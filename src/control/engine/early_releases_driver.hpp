@@ -25,16 +25,21 @@ class EarlyReleases {
   }
 
   /// After a failure, the versions that are still whole get their pins back.
-  void end(bool has_succeeded) {
+  /// @return the others
+  [[nodiscard]] std::vector<SnapshotPtr> end(bool has_succeeded) {
+    std::vector<SnapshotPtr> lost;
     for (const SnapshotPtr& one : std::exchange(released_, {})) {
-      if (has_succeeded || deps_.snapshots.find(one->id()) != one ||
-          !deps_.snapshots.state_of(*one).is_complete)
+      if (has_succeeded) break;
+      if (deps_.snapshots.find(one->id()) != one || !deps_.snapshots.state_of(*one).is_complete) {
+        lost.push_back(one);
         continue;
+      }
       deps_.pins.change([&](cache::PinTable& table) {
         for (const Digest& blob : one->blobs()) table.add(one->pin, blob);
       });
       deps_.pins.save();
     }
+    return lost;
   }
 
  private:

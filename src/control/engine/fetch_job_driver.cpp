@@ -36,6 +36,11 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     return true;
   }
 
+  void recheck() override {
+    if (sources_.empty() || core_.has_failed() || core_.progress().has_ended()) return;
+    if (const std::string problem = current().withdrawal(); !problem.empty()) stop(problem);
+  }
+
   std::uint64_t give_way() override {
     const std::uint64_t bytes = core_.give_way();
     if (bytes > 0 && request_.target)
@@ -61,7 +66,9 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     do {
       outcome = co_await run_once();
     } while (outcome && core_.runs_again(*outcome));
-    early_releases_.end(!outcome);
+    for (const SnapshotPtr& lost : early_releases_.end(!outcome))
+      core_.progress().warn(lost->pin.name + "@" + key_digits_of(lost->version) +
+                            " was given up to make room");
     core_.end(deps_.core.now());
     for (const auto& source : sources_) source->ended();
     if (request_.done) request_.done(outcome ? nullptr : result_);
@@ -90,6 +97,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
         co_return Trouble("a file was lost during the download; run the command again",
                           Trouble::Retry::at_once);
     }
+    if (auto trouble = trouble_if(current().withdrawal())) co_return trouble;
     result_ = snapshots.front();
     core_.begin_finishing();
     JobOutcome outcome = co_await builder.finish();
@@ -156,7 +164,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
             deps_.mounts.make_disk_room(bytes + need.tree_bytes))
           continue;
         if (!early_releases_.release_next(version->spare)) {
-          early_releases_.end(false);
+          static_cast<void>(early_releases_.end(false));  // nothing has been evicted
           co_return room_problem(inventory, bytes, need.tree_bytes) +
               builder->room_advice(*version);
         }
@@ -176,7 +184,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       // A file that is still arriving has taken its room already.
       const auto room = [&inventory] {
         return inventory.room_bytes() -
-               std::min(inventory.room_bytes(), inventory.catalog().reserved());
+               std::min(inventory.room_bytes(), inventory.catalog().arriving_bytes());
       };
       if (!core_.keeps_blobs() || bytes <= room() || bytes > inventory.catalog().quota_bytes())
         return true;

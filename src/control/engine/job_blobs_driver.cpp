@@ -114,14 +114,14 @@ Trouble JobBlobs::not_kept(std::uint64_t bytes) const {
   return {deps_.why_not_kept(bytes), may_work ? Trouble::Retry::later : Trouble::Retry::never};
 }
 
-boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs) {
+boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs, bool doubts_all) {
   // A mount checks its files at the end, and what goes to a target is read.
   if (options_.has_target() || (options_.mount && !options_.pin)) co_return;
   std::vector<Digest> doubtful;
   std::vector<Digest> others;
   for (const Digest& blob : blobs) {
-    if (deps_.is_here(blob))
-      (options_.pin && !deps_.pins.table().is_pinned(blob) ? doubtful : others).push_back(blob);
+    const bool is_doubtful = doubts_all || (options_.pin && !deps_.pins.table().is_pinned(blob));
+    if (deps_.is_here(blob)) (is_doubtful ? doubtful : others).push_back(blob);
   }
   const std::function<bool()> add_unmarked = [&, paths = cache::StorePaths(deps_.data_dir)] {
     std::ranges::copy_if(others, std::back_inserter(doubtful), [&paths](const Digest& blob) {

@@ -55,7 +55,7 @@ class JobBlobs {
   [[nodiscard]] Trouble not_kept(std::uint64_t bytes) const;
   /// For cached blobs that the job will not read. Verifies those that were written to since their
   /// commit, and those that it is about to pin. A damaged one leaves the cache.
-  boost::asio::awaitable<void> check_cached(std::vector<Digest> blobs);
+  boost::asio::awaitable<void> check_cached(std::vector<Digest> blobs, bool doubts_all = false);
   /// Verifies the files that no mount has yet, except for what was checked lately.
   boost::asio::awaitable<void> check_for_mount(SnapshotPtr snapshot);
 

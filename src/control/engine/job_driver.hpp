@@ -80,6 +80,8 @@ class CacheJob {
   /// Fails the job with this problem, and ends its downloads and holds. Returns false if it is too
   /// late for that, or the job downloads nothing.
   virtual bool stop(const std::string& /*problem*/) { return false; }
+  /// Stops the job if its version has been withdrawn from its caller.
+  virtual void recheck() {}
   /// See JobCore::give_way().
   virtual std::uint64_t give_way() { return 0; }
   /// See Inventory::on_blob_changed().

@@ -91,6 +91,8 @@ class JobSource {
   [[nodiscard]] virtual std::uint64_t other_missing_bytes() { return 0; }
   [[nodiscard]] virtual std::size_t files_at_once() const { return 16; }
   [[nodiscard]] virtual JobStep fetch(FileFetch* file) = 0;
+  /// Why the resolved version may not be delivered any more, or empty. Does no I/O.
+  [[nodiscard]] virtual std::string withdrawal() const { return {}; }
   /// After the last file: stores the metadata, and makes the snapshot.
   [[nodiscard]] virtual JobStep describe(JobVersion* version) = 0;
   /// The snapshot is recorded, pinned and mounted.

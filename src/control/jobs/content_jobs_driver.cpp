@@ -304,7 +304,14 @@ void ContentJobs::upkeep() {
   cancel_abandoned();
   std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
   if (core_.is_ready()) content_.lookups().announce_pause();
+  recheck_jobs();
   follower_.upkeep();
+}
+
+void ContentJobs::recheck_jobs() {
+  for (const auto& [id, worker] : workers_) {
+    if (const auto job = worker.lock()) job->recheck();
+  }
 }
 
 JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
@@ -437,6 +444,7 @@ void ContentJobs::start_repair(const std::string& name, std::vector<std::string>
 }
 
 JobStart ContentJobs::start_removal(const ops::NodeCommand& command, const Caller& caller) {
+  recheck_jobs();  // a download of a removed version would keep its blobs
   RemovalRequest request{subject_of(command), [this](const Digest& digest, JobProgress& progress) {
                            const Inventory& inventory = core_.inventory();
                            // A running job holds it for other content.

@@ -62,6 +62,7 @@ class ContentJobs {
   [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
                               const std::string& version) const;
   [[nodiscard]] PublicationNames publications() const { return PublicationNames(deps_); }
+  [[nodiscard]] NameDoubts& doubts() const { return deps_.doubts; }
   [[nodiscard]] NameFollower& name_follower() { return follower_; }
   /// What the user's mounts and pins take on this node.
   [[nodiscard]] std::uint64_t bytes_of_user(std::uint32_t uid) const;
@@ -94,6 +95,7 @@ class ContentJobs {
   /// Why this node takes no further pin of a publication, or empty.
   [[nodiscard]] std::string drain_refusal(const ops::NodeCommand& command) const;
   void cancel_abandoned();
+  void recheck_jobs();
   /// Why a user may not remove or unpin the publication, or empty.
   [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
   [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);

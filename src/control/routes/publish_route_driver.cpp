@@ -73,7 +73,9 @@ asio::awaitable<ops::ApiResponse> run_upload(ContentJobs* jobs, mirror::HttpExch
   const std::string problem = job.progress->at(steady_now()).problem;
   if (problem == Upload::needs_digests_problem)
     co_return ops::api_error(428, "DIGESTS_NEEDED", problem);
-  co_return ops::api_error(409, "NOT_DONE", command.what + ": " + problem);
+  const std::string warning = job.progress->at(steady_now()).warning;
+  co_return ops::api_error(409, "NOT_DONE",
+                           command.what + ": " + problem + (warning.empty() ? "" : "; " + warning));
 }
 
 asio::awaitable<void> serve_download(ContentJobs* jobs, mirror::HttpExchange* exchange,

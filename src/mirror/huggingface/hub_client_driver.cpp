@@ -384,8 +384,11 @@ void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
   HubRecord head;
   head.commit = record.commit;
   const std::string scope = caller.scope();
-  shared_.keep(branch_name(endpoint_, route, scope), head.to_name(), reach);
-  shared_.keep(branch_name(endpoint_, route, any_scope), head.to_name(), reach);
+  for (const std::string& owner : {scope, std::string(any_scope)}) {
+    const std::string branch = branch_name(endpoint_, route, owner);
+    if (reach == Reach::cluster) shared_.confirm(branch, head.to_name(), reach);
+    if (reach == Reach::node) shared_.keep(branch, head.to_name(), reach);
+  }
   shared_.keep(name_of(route.at(record.commit), scope), record.to_name(), reach);
 }
 

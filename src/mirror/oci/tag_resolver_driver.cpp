@@ -197,7 +197,7 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   const content::NamedBlob value{tag.digest, tag.size, tag.media_type};
   // A tag may move back to an older image, and only this says so after a restart of all nodes.
   if (config_.tags == TagMode::upstream && !config_.lookups->versions(name).empty())
-    config_.lookups->keep(name, value, content::SharedLookups::Reach::node);
+    config_.lookups->confirm(name, value, content::SharedLookups::Reach::node);
   names_.publish(name, value);
 }
 

@@ -104,6 +104,25 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   if (is_shared_ && reach != Reach::node && indexed(kept.key) != value) announce(kept);
 }
 
+void ClusterLookups::confirm(std::string_view name, const content::NamedBlob& value, Reach reach) {
+  keep(name, value, reach);
+  if (!is_shared_) return;
+  kept_.insert({key_of(name), wall_ms(), value});
+  confirmed_[key_of(name)] = steady_now();
+}
+
+void ClusterLookups::repeat_confirmed() {
+  constexpr Duration gossip_delay_max = std::chrono::seconds(4);
+  for (const auto& [key, time] : confirmed_) {
+    const auto own = kept_.all().find(key);
+    if (own != kept_.all().end() && indexed(key).value_or(own->second.value) != own->second.value &&
+        core_.distributor().gossip().name_clock_ms(key) < own->second.observed_ms)
+      announce(own->second);
+  }
+  std::erase_if(confirmed_,
+                [&](const auto& entry) { return steady_now() - entry.second > gossip_delay_max; });
+}
+
 void ClusterLookups::announce_pause() {
   const std::string name = pause_name_of(core_.distributor().self());
   const content::NamedBlob value{Digest(), core_.is_paused() ? 1U : 0U, ""};
@@ -113,6 +132,7 @@ void ClusterLookups::announce_pause() {
 
 void ClusterLookups::upkeep() {
   if (table_.is_current() && !table_.is_failing()) facts_.written();
+  repeat_confirmed();
   const gossip::Gossip& gossip = core_.distributor().gossip();
   if (!is_shared_ || std::exchange(followed_count_, gossip.name_write_count()) == followed_count_)
     return;

@@ -50,6 +50,7 @@ class ClusterLookups final : public content::SharedLookups {
     return kept_logins_.all().size() < login_names_max;
   }
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
+  void confirm(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
   [[nodiscard]] std::vector<content::HeldVersion> versions(std::string_view name) const override;
   void set_refused(std::string_view name, bool refuses, bool is_lasting) override;
@@ -82,6 +83,7 @@ class ClusterLookups final : public content::SharedLookups {
   void on_segment_kept(std::function<void(std::uint64_t)> kept) { segment_kept_ = std::move(kept); }
 
  private:
+  void repeat_confirmed();
   using Slots = std::map<std::string, PinnedValue, std::less<>>;
 
   /// @param changes  nullopt: the table is at its limit
@@ -118,8 +120,9 @@ class ClusterLookups final : public content::SharedLookups {
   KeptNames kept_;
   KeptNames kept_segments_;
   KeptNames kept_logins_;
-  KeptNames refuted_;                 ///< what only this node needs to know
-  std::uint64_t followed_count_ = 0;  ///< the index's writes at the last upkeep()
+  KeptNames refuted_;                             ///< what only this node needs to know
+  std::map<std::uint64_t, TimePoint> confirmed_;  ///< keys, while an older value may be on its way
+  std::uint64_t followed_count_ = 0;              ///< the index's writes at the last upkeep()
   std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
   Slots slots_;  ///< by the name of the first slot

@@ -31,6 +31,7 @@ std::string some_members(std::vector<std::string> names) {
 KnownMembers::KnownMembers(TimePoint now, std::string_view file) {
   if (unsigned long long epoch = 0; mirror::parse_decimal(mirror::take_until(file, '\n'), epoch))
     epoch_ = epoch;
+  is_new_ = epoch_ == 0;
   while (!file.empty() && members_.size() < members_max) {
     std::string_view line = mirror::take_until(file, '\n');
     if (const auto id = NodeId::parse(mirror::take_until(line, ' ')))
@@ -57,12 +58,13 @@ bool KnownMembers::update(TimePoint now, const std::vector<Sighting>& members, s
   }
   is_same_epoch_ = epoch != 0 && epoch == epoch_;
   // A machine that has lost its disk returns with its name and another id.
-  has_changed |= 0 < std::erase_if(members_, [&](const auto& entry) {
-                   const Member& member = entry.second;
-                   return member.state != MemberSight::live &&
-                          (live_names.contains(member.name) ||
-                           now - member.seen_at >= (is_complete_ ? memory : doubt_time_max));
-                 });
+  has_changed |=
+      0 < std::erase_if(members_, [&](const auto& entry) {
+        const Member& member = entry.second;
+        return member.state != MemberSight::live &&
+               (member.state == MemberSight::drained || live_names.contains(member.name) ||
+                now - member.seen_at >= (is_complete_ ? memory : doubt_time_max));
+      });
   const auto is_met = [](const auto& entry) { return entry.second.is_met; };
   is_complete_ =
       is_complete_ || (has_caught_up && (is_same_epoch_ || std::ranges::all_of(members_, is_met)));

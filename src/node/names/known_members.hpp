@@ -26,7 +26,7 @@ class KnownMembers {
 
   /// Another member, as gossip shows it.
   struct Sighting {
-    enum class State : std::uint8_t { live, failed, left };
+    enum class State : std::uint8_t { live, failed, left, drained };
     NodeId id;
     std::string name;
     State state = State::live;
@@ -43,6 +43,8 @@ class KnownMembers {
 
   /// True once this node has all that was written before its start.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
+  /// True if it knew no cluster at its start, so that it cannot tell what the members have missed.
+  [[nodiscard]] bool is_new() const { return is_new_; }
   /// The last one that this node has seen with complete records; 0 if there was none.
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   /// Why a name may have a newer version or a removal that this node does not know, or empty.
@@ -64,6 +66,7 @@ class KnownMembers {
 
   std::map<NodeId, Member> members_;
   std::uint64_t epoch_ = 0;
+  bool is_new_ = true;
   bool is_same_epoch_ = false;
   bool is_complete_ = false;
 };

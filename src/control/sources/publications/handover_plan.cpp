@@ -27,6 +27,17 @@ void select_as(ops::NodeCommand& command, const std::string& selection) {
 
 }  // namespace
 
+std::vector<SnapshotPtr> handover_order(const std::vector<std::vector<SnapshotPtr>>& names) {
+  std::vector<SnapshotPtr> order;
+  for (const std::vector<SnapshotPtr>& versions : names) {
+    if (!versions.empty()) order.push_back(versions.front());
+  }
+  for (const std::vector<SnapshotPtr>& versions : names) {
+    if (!versions.empty()) order.insert(order.end(), versions.rbegin(), std::prev(versions.rend()));
+  }
+  return order;
+}
+
 std::vector<HandoverStep> plan_handover(const Snapshot& snapshot, Pinner pinner, bool adds_copy,
                                         std::vector<Taker> takers) {
   WAGGLE_ASSERT(pinner != Pinner::nobody);

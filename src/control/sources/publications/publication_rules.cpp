@@ -58,7 +58,8 @@ cache::PinTable::Filter pins_replaced_by(const PublishedVersion& chosen, Pinner 
   const bool is_pinned = std::ranges::any_of(local.all(), [&](const LocalVersions::Version& one) {
     return one.snapshot->pin.root == version && pinner_of(*one.snapshot, pins) != Pinner::nobody;
   });
-  if (pinner == Pinner::name && !is_pinned) return local.left_for(version, chosen.publication, pins);
+  if (pinner == Pinner::name && !is_pinned)
+    return local.left_for(version, chosen.publication, pins);
   // The `--keep` of an earlier version, which a drain hands over, counts no more.
   const std::vector<PublishedVersion> versions = history.versions();
   if (pinner != Pinner::publish || chosen.keep == 0 || versions.empty() ||

@@ -25,7 +25,8 @@ struct PublicationUpkeep {
 };
 
 /// The pins that end when a job pins a version which was published before. May be empty.
-[[nodiscard]] cache::PinTable::Filter pins_replaced_by(const PublishedVersion& chosen, Pinner pinner,
+[[nodiscard]] cache::PinTable::Filter pins_replaced_by(const PublishedVersion& chosen,
+                                                       Pinner pinner,
                                                        const PublicationHistory& history,
                                                        const LocalVersions& local,
                                                        const cache::PinTable& pins);

@@ -53,7 +53,11 @@ class PublicationSource final : public JobSource {
       blobs_.adopt(blob.whole);
       if (!drafted_.contains(blob.whole.digest)) cached.push_back(blob.whole.digest);
     }
-    co_await job_.blobs.check_cached(cached);
+    // A node that is drained relies on this pin, which may be an old one.
+    const bool is_pinned_again = job_.options.pin && !request_.name.version.empty() &&
+                                 job_.deps.snapshots.find(version->outline.id());
+    co_await job_.blobs.check_cached(cached, is_pinned_again);
+    is_resolved_ = !is_draft;
     for (const mirror::TreeBlob& blob : manifest_->blobs) {
       if (!drafted_.contains(blob.whole.digest)) add(blob);
     }
@@ -89,6 +93,16 @@ class PublicationSource final : public JobSource {
     outcome->problem =
         std::string(has_damage_ ? "a cached file was damaged; " : "") + no_holder_problem;
     co_return outcome;
+  }
+
+  [[nodiscard]] std::string withdrawal() const override {
+    if (!is_resolved_) return {};
+    const PublicationHistory history = names_.history(request_.name);
+    if (history.is_gone(chosen_)) return "it has been removed meanwhile";
+    Publication now = publication_;
+    now.is_public = now.is_public && history.is_public(chosen_);
+    const JobOutcome refusal = finder_.refusal(now);
+    return refusal ? refusal->problem : "";
   }
 
   JobStep describe(JobVersion* version) override {
@@ -250,6 +264,7 @@ class PublicationSource final : public JobSource {
   std::vector<mirror::TreeBlob> files_;
   std::vector<std::vector<mirror::PlacedFile>> placed_;  ///< of each, if the job has a target
   std::set<Digest> drafted_;  ///< the files that were added before the manifest was known
+  bool is_resolved_ = false;  ///< by its record
   bool has_damage_ = job_.core.is_second_run();
 };
 

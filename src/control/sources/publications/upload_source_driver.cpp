@@ -51,6 +51,8 @@ class UploadSource final : public JobSource {
     version->spare = versions().spare(version->replaced, job_.deps.pins.table());
     const Estimate bytes = estimate();
     const std::uint64_t room = job_.deps.core.inventory().room_bytes();
+    may_misjudge_room_ =
+        bytes.presumed > 0 && bytes.certain + bytes.doubtful + bytes.presumed > room;
     const bool is_undecided = bytes.certain <= room && bytes.certain + bytes.doubtful > room;
     co_return trouble_if(upload_.can_hash && is_undecided ? Upload::needs_digests_problem : "");
   }
@@ -62,6 +64,12 @@ class UploadSource final : public JobSource {
   }
 
   JobStep fetch(FileFetch* file) override {
+    JobOutcome outcome = co_await read_files(file);
+    if (outcome && upload_.can_hash && may_misjudge_room_) outcome = Upload::needs_digests_problem;
+    co_return outcome;
+  }
+
+  JobStep read_files(const FileFetch* file) {
     const std::size_t count = manifest_.entries.size();
     for (std::size_t told_count = 0; next_entry_ < count;) {
       auto reading = manifest_.entries[next_entry_].size > Bundler::small_bytes_max
@@ -143,6 +151,7 @@ class UploadSource final : public JobSource {
     /// Besides, unless their digests show that the files are here already.
     std::uint64_t doubtful = 0;
     std::uint64_t unproven_twins = 0;  ///< of those, the files that only have the size of others
+    std::uint64_t presumed = 0;        ///< the files that seem unchanged by their size and time
   };
 
   void beat() {
@@ -321,6 +330,8 @@ class UploadSource final : public JobSource {
       } else if (!has_digest && (entry.modified_seconds != base->modified_seconds ||
                                  entry.modified_seconds + 1 >= previous_seconds_)) {
         bytes.doubtful += entry.size;
+      } else if (!has_digest) {
+        bytes.presumed += entry.size;
       }
     }
     bytes.doubtful += bytes.unproven_twins;
@@ -409,6 +420,7 @@ class UploadSource final : public JobSource {
   std::optional<std::uint32_t> prefix_owner_;
   content::ObjectTable::Lock lock_;
   bool is_locked_ = false;
+  bool may_misjudge_room_ = false;
   PublicationBlobs blobs_{job_, request_.name.name};
   Draft draft_{job_.deps.lookups, request_.command.draft};
   boost::asio::steady_timer beat_timer_{job_.deps.executor};

@@ -87,13 +87,14 @@ boost::asio::awaitable<PublicationBlobs::Manifest> VersionFinder::manifest_if_he
 
 boost::asio::awaitable<mirror::TreeGuard> VersionFinder::guard_for(
     const mirror::TreeManifest* chosen) {
-  if (newer_.empty()) co_return mirror::TreeGuard();
+  if (newer_.empty() && !may_lack_newer_) co_return mirror::TreeGuard();
   std::vector<PublicationBlobs::Manifest> manifests;
   for (const PublishedVersion& one : newer_) {
     if (newer_.size() > skipped_versions_max) break;
     if (auto manifest = co_await manifest_if_held(one.publication)) manifests.push_back(manifest);
   }
-  if (manifests.size() == newer_.size()) co_return mirror::TreeGuard::keeping(manifests, *chosen);
+  if (manifests.size() == newer_.size() && !may_lack_newer_)
+    co_return mirror::TreeGuard::keeping(manifests, *chosen);
   manifests.clear();
   for (const PublishedVersion& one : older_) {
     if (manifests.size() == skipped_versions_max) break;
@@ -112,6 +113,9 @@ JobStep VersionFinder::choose(PublishedVersion* chosen) {
   if (!doubt.empty())
     job_.progress.warn(doubt + ", so a newer version or a removal may be unknown here");
   *chosen = versions.front();
+  may_lack_newer_ = !doubt.empty() && request_.name.version.empty() &&
+                    chosen->publication.sequence < job_.deps.doubts.started_ms();
+  older_.assign(std::next(versions.begin()), versions.end());
   // A second run follows damage, which must not pass as an older version.
   if (versions.size() == 1 || job_.core.is_second_run()) co_return std::nullopt;
   for (const TimePoint end = steady_now() + settling_time_max;;) {

@@ -52,6 +52,7 @@ class VersionFinder {
   std::pair<Digest, PublicationBlobs::Manifest> last_read_;
   std::map<Digest, mirror::TreeBlob> skipped_;
   std::vector<PublishedVersion> newer_;  ///< than the chosen one, if they have other files
+  bool may_lack_newer_ = false;  ///< there may be newer versions whose records this node lacks
   std::vector<PublishedVersion> older_;
 };
 

@@ -83,7 +83,7 @@ def _(context):
         node.stop()
     stale[0].change_config({"cluster": {"join": [publisher.address]}})
     stale[0].start().wait_ready()
-    expect_equal(get(stale[0]), (newest, None), "a node that has rejoined a running cluster")
+    wait_for(lambda: get(stale[0]) == (newest, None), 20, "a node that has rejoined a running cluster does not warn", 0.2)
 
 
 @case("a node whose data directory was cloned names the clone")
@@ -143,3 +143,34 @@ def _(context):
     expect_equal(records(), [1, 0], "the records")
     expect_equal(run(node, "rm", "--all", NAME).stderr, "", "the warnings")
     expect_equal(records(), [0, 2], "the records after a removal")
+
+
+@case("a new node that joins a stale one warns too, and neither overwrites a newer step")
+def _(context):
+    cluster = context.idle_cluster(MockHub(context.scratch), 3)
+    stale, publisher, new = cluster.nodes
+    restart([stale.start().wait_ready(), publisher.start().wait_ready()])
+    run(publisher, "publish", step(context), NAME, "--all")
+    stale.stop()
+    source, copy = step(context), context.scratch.dir("copy")
+    run(publisher, "publish", source, NAME)
+    run(publisher, "get", NAME, "-o", copy)
+    publisher.kill9()
+    restart([stale, new])
+    wait_for(lambda: "warning" in run_json(new, "get", NAME, "-o", context.scratch.dir("empty")), 20, "the warning", 0.2)
+    for node in (stale, new):
+        expect("last copy" in run(node, "get", NAME, "-o", copy, status=1).stderr, "the refusal")
+    expect_equal(describe_tree(copy), describe_tree(source), "the files")
+
+
+@case("nobody waits for a node that was drained")
+def _(context):
+    _, (*staying, leaving), _, _ = start_with_users(context, 3)
+    run(leaving, "publish", step(context), NAME)
+    run(leaving, "drain")
+    leaving.process.wait(30)
+    wait_members(staying)
+    restart(staying)
+    for node in staying:
+        expect_equal(run_json(node, "get", NAME, "-o", context.scratch.dir("copy")).get("warning"), None, "the warning")
+    expect_equal(run(staying[0], "rm", "--all", NAME).stderr, "", "the warnings of rm")

@@ -4,12 +4,14 @@ import os
 import pathlib
 import shutil
 
+from harness.buckets.replicas import replica_path
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import describe_tree, write_tree
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
 
+from ..volumes.job_leftovers import edit_unseen
 from .publish import NAME, mounted, pinned_versions
 from .publish_names import step, wait_members
 from .publish_users import start_with_users
@@ -151,3 +153,38 @@ def _(context):
     finish(start(context, second, "get", NAME, "-o", copy))
     expect_equal(describe_tree(copy)["renamed"], describe_tree(source)["renamed"], "the file")
     expect(second.source_bytes()["peer"] - before < MIB, "the file was fetched again")
+
+
+@case("drain has a copy verified that another node had pinned already")
+def _(context):
+    _, (leaving, other), _, _ = start_with_users(context, 2)
+    source = step(context)
+    run(leaving, "publish", source, NAME, "--copies", "2")
+    edit_unseen(replica_path(other, pathlib.Path(source, "weights").read_bytes()))
+    run(leaving, "drain")
+    leaving.process.wait(30)
+    expect_equal(mounted(context, other), describe_tree(source), "the files")
+
+
+@case("drain saves the newest version if only one fits")
+def _(context):
+    _, (leaving, small), _, _ = start_with_users(context, 2)
+    small.change_config({"cache": {"max_bytes": "15MiB"}})
+    restart([leaving, small])
+    older, newest = (run_json(leaving, "publish", step(context, 10 * MIB), NAME)["version"] for _ in range(2))
+    expect(older[7:19] in run(leaving, "drain", status=1).stderr, "the version that stays")
+    expect_equal(pinned_versions(small), [newest], "the pins")
+
+
+@case("steps with one time fit as others do, and one with an unreadable file costs no kept version")
+def _(context):
+    _, (node,), alice, _ = start_with_users(context, 1, {"cache": {"max_bytes": "26MiB"}})
+    versions = []
+    for _ in range(4):
+        source = step(context, 10 * MIB)
+        os.utime(f"{source}/weights", (10**9, 10**9))
+        versions.append(alice.json(node, "publish", source, NAME)["version"])
+    source = write_tree(step(context, 10 * MIB), {"x": b"x"})
+    os.chmod(f"{source}/x", 0)
+    expect("Permission denied" in alice.run(node, "publish", source, NAME, status=1).stderr, "the cause")
+    expect_equal(pinned_versions(node), sorted(versions[2:]), "the pins")

@@ -1,5 +1,6 @@
 """What other users can read after a version was made private, removed, or followed by one with fewer files."""
 
+import concurrent.futures
 import os
 import pathlib
 
@@ -10,6 +11,7 @@ from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
 
+from ..volumes.mount_jobs import jobs
 from .publish_names import step, wait_members
 from .publish_users import NAME, start_with_users
 
@@ -94,3 +96,20 @@ def _(context):
     alice.run(nodes[0], "publish", write_tree(source, {"notes": b"private"}), NAME)
     alice.run(nodes[0], "rm", "--all", f"{NAME}@{public}")
     wait_for(lambda: all(by_digest(node, digest) is None for node in nodes), 20, "the file is closed", 0.3)
+
+
+for sequel in ("made private", "removed"):
+    @case(f"a running get ends when its version is {sequel}")
+    def _(context, sequel=sequel):
+        _, (first, second), alice, bob = start_with_users(context, 2, {"transfer": {"max_upload": MIB}})
+        source = step(context, 64 * MIB)
+        alice.run(first, "publish", source, NAME, "--public")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            get = pool.submit(bob.run, second, "get", NAME, "-o", "copy", status=1)
+            wait_for(lambda: any(job["have_bytes"] > 0 for job in jobs(second)), 20, "the copy has begun")
+            if sequel == "removed":
+                alice.run(first, "rm", "--all", NAME)
+            else:
+                withdraw(alice, first, source)
+            problem = get.result().stderr
+        expect(("removed" if sequel == "removed" else "not public") in problem, problem)

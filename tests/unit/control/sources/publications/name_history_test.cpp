@@ -72,7 +72,8 @@ class NameHistory {
       remove(at, name, resolved && below(2) == 0 ? resolved->version : "");
     } else if (kind < 8) {
       if (resolved && resolved->is_recorded)
-        names_.fetch(at, name, *resolved, below(2) == 0 ? node::Pinner::publish : node::Pinner::nobody);
+        names_.fetch(at, name, *resolved,
+                     below(2) == 0 ? node::Pinner::publish : node::Pinner::nobody);
     } else if (kind == 8) {
       tags_.push_back(names_.new_digest());
       are_tags_ordered_ = are_tags_ordered_ && !is_split_;

@@ -146,7 +146,8 @@ std::optional<PublishedVersion> NameWorld::publish(std::size_t at, const std::st
                         .publisher = world.node(at).id()};
   const ops::LocalCaller caller{user, user == 0, user != 0};
   if (!history(at, name).admit(next, caller, std::nullopt, now_ms(at)).empty()) return std::nullopt;
-  const auto manifest = std::make_shared<const mirror::TreeManifest>(build(at, name, files, options));
+  const auto manifest =
+      std::make_shared<const mirror::TreeManifest>(build(at, name, files, options));
   Publication& publication = next.publication;
   publication.manifest = store(at, manifest->encode());
   manifests_[publication.manifest.digest] = manifest;
@@ -211,8 +212,9 @@ std::optional<Resolved> NameWorld::resolve(std::size_t at, const std::string& na
       (i < choice.chosen() ? newer : older).push_back(manifests_.at(root));
   }
   if (newer_count > 0)
-    resolved.guard = newer.size() == newer_count ? mirror::TreeGuard::keeping(newer, chosen)
-                                                 : mirror::TreeGuard::keeping_all_but(older, chosen);
+    resolved.guard = newer.size() == newer_count
+                         ? mirror::TreeGuard::keeping(newer, chosen)
+                         : mirror::TreeGuard::keeping_all_but(older, chosen);
   follow_members(at);
   resolved.warns = newer_count > 0 || !machines[at].members.value().doubt().empty();
   return resolved;
@@ -228,7 +230,8 @@ std::string NameWorld::fetch(std::size_t at, const std::string& name,
   const Snapshot* present = found == machines[at].snapshots.end() ? nullptr : found->second.get();
   PinTerms::after(history(at, name), present, pins, pinner, version.pins_end_ms, now_ms(at))
       .apply_to(made);
-  add(at, made, pinner, pins_replaced_by(version, pinner, history(at, name), local(at, name), pins));
+  add(at, made, pinner,
+      pins_replaced_by(version, pinner, history(at, name), local(at, name), pins));
   return made.id();
 }
 
@@ -265,14 +268,18 @@ void NameWorld::remove(std::size_t at, const std::string& name, const std::strin
 
 bool NameWorld::drain(std::size_t at) {
   for (const auto& [name, versions] : LocalVersions::by_name(machines[at].snapshots)) {
-    for (const LocalVersions::Version& one : std::vector(versions.rbegin(), versions.rend())) {
-      const Pinner pinner = pinner_of(*one.snapshot, machines[at].pins);
-      if (pinner == Pinner::nobody || history(at, name).is_gone(PublishedVersion::of(*one.snapshot)))
-        continue;
+    std::vector<SnapshotPtr> pinned;
+    for (const LocalVersions::Version& one : versions) {
+      if (pinner_of(*one.snapshot, machines[at].pins) != Pinner::nobody &&
+          !history(at, name).is_gone(PublishedVersion::of(*one.snapshot)))
+        pinned.push_back(one.snapshot);
+    }
+    for (const SnapshotPtr& snapshot : handover_order({pinned})) {
+      const Pinner pinner = pinner_of(*snapshot, machines[at].pins);
       std::vector<Taker> takers;
       std::map<NodeId, std::size_t> indexes;
       for (const std::size_t other : side_of(at)) {
-        const auto its = machines[other].snapshots.find(one.snapshot->id());
+        const auto its = machines[other].snapshots.find(snapshot->id());
         const bool has_copy = its != machines[other].snapshots.end();
         indexes[world.node(other).id()] = other;
         if (other != at)
@@ -280,10 +287,10 @@ bool NameWorld::drain(std::size_t at) {
               {world.node(other).id(), "", has_copy,
                has_copy && pinner_of(*its->second, machines[other].pins) != Pinner::nobody});
       }
-      const auto steps = plan_handover(*one.snapshot, pinner, pinner == Pinner::publish, takers);
+      const auto steps = plan_handover(*snapshot, pinner, pinner == Pinner::publish, takers);
       if (steps.empty()) return false;
       const std::size_t taker = indexes.at(steps.front().to);
-      fetch(taker, name, resolve(taker, name, one.snapshot->version).value().version,
+      fetch(taker, name, resolve(taker, name, snapshot->version).value().version,
             steps.front().command.is_copy ? Pinner::publish : Pinner::version);
     }
   }
@@ -298,7 +305,8 @@ void NameWorld::evict(std::size_t at, double chance) {
   std::erase_if(machine.blobs, [&](const Digest& blob) {
     return !machine.pins.is_pinned(blob) && !mounted.contains(blob) && world.prng().chance(chance);
   });
-  std::erase_if(machine.snapshots, [&](const auto& entry) { return !is_complete(at, *entry.second); });
+  std::erase_if(machine.snapshots,
+                [&](const auto& entry) { return !is_complete(at, *entry.second); });
 }
 
 PinRecords& NameWorld::tag_records(std::size_t at) {

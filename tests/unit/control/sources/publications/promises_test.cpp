@@ -93,7 +93,9 @@ class PromiseHistory {
     const auto found = std::ranges::find(versions_, version, &Promised::version);
     return found == versions_.end() ? nullptr : &*found;
   }
-  Promised& recent() { return versions_[versions_.size() - 1 - below(std::min<std::size_t>(3, versions_.size()))]; }
+  Promised& recent() {
+    return versions_[versions_.size() - 1 - below(std::min<std::size_t>(3, versions_.size()))];
+  }
   node::SnapshotPtr snapshot_at(std::size_t at, const std::string& version) {
     for (const auto& [id, snapshot] : names_.machines[at].snapshots) {
       if (snapshot->version == version) return snapshot;
@@ -123,8 +125,12 @@ class PromiseHistory {
     const auto made = names_.publish(at, promised_name,
                                      is_taken && chance(0.2) ? 0 : promised_owner, files, options);
     REQUIRE(made);
-    note(at, fmt::format("publish --public={} --keep {} --ttl {}", options.is_public, options.keep, options.ttl_ms), made->version);
-    Promised next = find(made->version) != nullptr ? *find(made->version) : Promised{made->version, files};
+    note(at,
+         fmt::format("publish --public={} --keep {} --ttl {}", options.is_public, options.keep,
+                     options.ttl_ms),
+         made->version);
+    Promised next =
+        find(made->version) != nullptr ? *find(made->version) : Promised{made->version, files};
     std::erase_if(versions_, [&](const Promised& one) { return one.version == made->version; });
     next.options = options;
     next.is_unpinned = next.may_vanish = false;
@@ -195,7 +201,8 @@ class PromiseHistory {
     auto& [files, version] = directories_[at];
     const Files written = names_.files_of(resolved->version);
     for (const auto& [path, content] : written) {
-      if (files.contains(path) && resolved->guard.keeps(sha256_of(as_bytes(files.at(path))))) return;
+      if (files.contains(path) && resolved->guard.keeps(sha256_of(as_bytes(files.at(path)))))
+        return;
     }
     const Promised* earlier = find(std::exchange(version, resolved->version.version));
     if (earlier != nullptr && !earlier->may_vanish) REQUIRE(earlier <= find(version));
@@ -227,7 +234,8 @@ class PromiseHistory {
     one.operators.insert(at);
     if (one.options.ttl_ms > 0) return;
     // A pin of the name changes nothing where the version is pinned already.
-    if (is_by_name) one.pins.emplace(at, one.publishers.contains(at) ? Pinner::publish : Pinner::name);
+    if (is_by_name)
+      one.pins.emplace(at, one.publishers.contains(at) ? Pinner::publish : Pinner::name);
     if (!is_by_name) one.pins[at] = Pinner::version;
   }
 
@@ -254,7 +262,8 @@ class PromiseHistory {
 
   void remove_everywhere(std::size_t at) {
     const std::string version = versions_.empty() || chance(0.25) ? "" : recent().version;
-    if (std::ranges::any_of(connected(), [&](std::size_t node) { return is_mounted(node, version); }))
+    if (std::ranges::any_of(connected(),
+                            [&](std::size_t node) { return is_mounted(node, version); }))
       return;
     note(at, "rm --all", version);
     names_.remove(at, promised_name, version);
@@ -343,8 +352,9 @@ class PromiseHistory {
     for (std::size_t at = 0; at + content_bytes <= bytes.size(); at += content_bytes) {
       const std::string content = bytes.substr(at, content_bytes);
       const auto shows_it = [&](const Promised& one) {
-        return one.options.is_public &&
-               std::ranges::any_of(one.files, [&](const auto& file) { return file.second == content; });
+        return one.options.is_public && std::ranges::any_of(one.files, [&](const auto& file) {
+                 return file.second == content;
+               });
       };
       if (std::ranges::count(all_contents_, content) > 0)
         REQUIRE(std::ranges::any_of(versions_, shows_it));
@@ -354,7 +364,8 @@ class PromiseHistory {
   void check_privacy() {
     for (const std::size_t at : connected()) {
       NameWorld::Machine& machine = names_.machines[at];
-      for (const Digest& blob : machine.open_blobs[promised_name]) check_open(names_.content_of(blob));
+      for (const Digest& blob : machine.open_blobs[promised_name])
+        check_open(names_.content_of(blob));
       for (const std::string& id : machine.mounted) {
         const node::Snapshot& shown = *machine.snapshots.at(id);
         const Promised* promised = find(shown.version);
@@ -372,14 +383,16 @@ class PromiseHistory {
   }
 
   void check_ended_pins() {
-    const std::size_t keep = std::min(versions_.empty() ? 0 : versions_.back().options.keep, versions_.size());
+    const std::size_t keep =
+        std::min(versions_.empty() ? 0 : versions_.back().options.keep, versions_.size());
     const bool are_newest_kept = std::ranges::none_of(
         std::span(versions_).last(keep), [](const Promised& one) { return one.pins.empty(); });
     for (std::size_t i = 0; i < versions_.size(); ++i) {
       const Promised& one = versions_[i];
       const bool is_outdated = are_newest_kept && i + keep < versions_.size();
       for (std::size_t at = 0; at < node_count; ++at) {
-        if (!one.operators.contains(at) && (one.options.ttl_ms > 0 || one.is_unpinned || is_outdated))
+        if (!one.operators.contains(at) &&
+            (one.options.ttl_ms > 0 || one.is_unpinned || is_outdated))
           REQUIRE(!is_pinned(at, one.version));
       }
     }
