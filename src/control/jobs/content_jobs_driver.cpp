@@ -132,8 +132,10 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
               }
               return bytes;
             }},
-      follower_(deps_, config.cluster.accept,
-                [this](const ops::NodeCommand& command) { static_cast<void>(start(command, {})); }),
+      follower_(
+          deps_, config.cluster.accept,
+          [this](const ops::NodeCommand& command) { static_cast<void>(start(command, {})); },
+          [this] { recheck_jobs(); }),
       pause_(std::make_unique<PauseControl>(content.state_writer(), core, content.activity(),
                                             config.node.data_dir + "/pause")) {
   core_.inventory().on_blob_changed([this](const Digest& digest) {
@@ -304,7 +306,6 @@ void ContentJobs::upkeep() {
   cancel_abandoned();
   std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
   if (core_.is_ready()) content_.lookups().announce_pause();
-  recheck_jobs();
   follower_.upkeep();
 }
 
@@ -444,7 +445,6 @@ void ContentJobs::start_repair(const std::string& name, std::vector<std::string>
 }
 
 JobStart ContentJobs::start_removal(const ops::NodeCommand& command, const Caller& caller) {
-  recheck_jobs();  // a download of a removed version would keep its blobs
   RemovalRequest request{subject_of(command), [this](const Digest& digest, JobProgress& progress) {
                            const Inventory& inventory = core_.inventory();
                            // A running job holds it for other content.

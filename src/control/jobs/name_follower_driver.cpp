@@ -16,8 +16,12 @@
 namespace waggle::node {
 
 NameFollower::NameFollower(const JobDeps& deps, const std::vector<std::string>& accepted,
-                           std::function<void(const ops::NodeCommand&)> start)
-    : deps_(deps), accepted_(accepted), start_(std::move(start)) {
+                           std::function<void(const ops::NodeCommand&)> start,
+                           std::function<void()> recheck_jobs)
+    : deps_(deps),
+      accepted_(accepted),
+      start_(std::move(start)),
+      recheck_jobs_(std::move(recheck_jobs)) {
   spawn(deps_.executor, follow_records());
 }
 
@@ -107,6 +111,7 @@ void NameFollower::obey(const Unpin& unpin) const {
 
 void NameFollower::upkeep() {
   if (!deps_.core.is_ready() || !deps_.names.is_synced()) return;
+  recheck_jobs_();
   std::vector<mirror::PublicationName> gone = publications_.reconcile();
   std::erase_if(gone, [this](const auto& version) { return is_in_use(version); });
   for (const mirror::PublicationName& version : gone) {

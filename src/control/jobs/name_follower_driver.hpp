@@ -19,7 +19,8 @@ class NameFollower {
   /// @param deps, accepted  must outlive the object; the second is cluster.accept
   /// @param start  runs a command on this node
   NameFollower(const JobDeps& deps, const std::vector<std::string>& accepted,
-               std::function<void(const ops::NodeCommand&)> start);
+               std::function<void(const ops::NodeCommand&)> start,
+               std::function<void()> recheck_jobs);
 
   /// Empty for other commands.
   [[nodiscard]] LastingCommand lasting(const ops::NodeCommand& command) const;
@@ -36,6 +37,7 @@ class NameFollower {
   const JobDeps& deps_;
   const std::vector<std::string>& accepted_;
   std::function<void(const ops::NodeCommand&)> start_;
+  std::function<void()> recheck_jobs_;
   PublicationNames publications_{deps_};
   std::set<Unpin> obeyed_;
 };

@@ -48,6 +48,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       progress_->add_present(bytes);
       if (bytes > 0 && !objects->is_url()) forget_packed_snapshots(objects->to_string());
     }
+    co_await wait_for_withdrawn_jobs();
     add_loose_blobs();
     const auto pins = pins_named(request_.name, deps_.snapshots.all());
     const bool had_snapshot =
@@ -81,6 +82,21 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     if (const auto* name = std::get_if<mirror::PublicationName>(&request_.name))
       co_await publications.forget(*name);
     end_when_pins_are_saved(deps_.pins, progress_);
+  }
+
+  /// After `rm --all`, a job that fetches the publication ends as soon as the record is here.
+  asio::awaitable<void> wait_for_withdrawn_jobs() {
+    const auto* name = std::get_if<mirror::PublicationName>(&request_.name);
+    const auto is_unused = [&] {
+      return name == nullptr || std::ranges::none_of(deps_.table.all(), [&](const auto& entry) {
+               const ops::NodeCommand& command = entry.second.command;
+               return command.verb != Verb::rm && !entry.second.progress->has_ended() &&
+                      command.what.substr(0, command.what.find('@')) == name->name;
+             });
+    };
+    if (is_unused()) co_return;
+    co_await deps_.core.waits().until(is_unused, std::chrono::seconds(2));
+    co_await sleep_for(std::chrono::milliseconds(100));  // its readers close
   }
 
   /// A swarm that waits for a client's next range keeps its partial file open.

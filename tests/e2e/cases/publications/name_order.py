@@ -156,7 +156,9 @@ def _(context):
     run(publisher, "publish", source, NAME)
     run(publisher, "get", NAME, "-o", copy)
     publisher.kill9()
-    restart([stale, new])
+    stale.start()
+    new.start().wait_ready()
+    wait_members([stale, new])
     wait_for(lambda: "warning" in run_json(new, "get", NAME, "-o", context.scratch.dir("empty")), 20, "the warning", 0.2)
     for node in (stale, new):
         expect("last copy" in run(node, "get", NAME, "-o", copy, status=1).stderr, "the refusal")

@@ -178,7 +178,7 @@ def _(context):
 
 @case("steps with one time fit as others do, and one with an unreadable file costs no kept version")
 def _(context):
-    _, (node,), alice, _ = start_with_users(context, 1, {"cache": {"max_bytes": "26MiB"}})
+    _, (node,), alice, _ = start_with_users(context, 1, {"cache": {"max_bytes": "26MiB", "max_user_bytes": "26MiB"}})
     versions = []
     for _ in range(4):
         source = step(context, 10 * MIB)
