@@ -3,6 +3,7 @@ unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
   '../naming/content_name_test.cpp',
   '../trees/file_filter_test.cpp',
+  '../trees/file_ranges_test.cpp',
   'huggingface/hub_formats_test.cpp',
   'huggingface/xet_test.cpp',
   'huggingface/hub_route_test.cpp',

@@ -19,6 +19,7 @@ unit_programs += {'node': {'sources': files(
   'core/replica_rules_test.cpp',
   'join/hint_book_test.cpp',
   'names/cluster_names_test.cpp',
+  'names/known_members_test.cpp',
   'names/name_journal_test.cpp',
   'names/pin_slots_test.cpp',
   'names/shared_lookup_test.cpp',

@@ -71,7 +71,8 @@ def _(context):
     publisher.kill9()
     restart(stale)
     for name in (NAME, "waggle://removed"):
-        expect("n3" in run_json(stale[0], "get", name, "-o", context.scratch.dir("copy", name[-5:]))["warning"], f"the warning for {name}")
+        reply = run_json(stale[0], "get", name, "-o", context.scratch.dir("copy", name[-5:]))
+        expect("n3" in reply["warning"], f"the warning for {name}")
     publisher.start()
     wait_members(nodes)
 

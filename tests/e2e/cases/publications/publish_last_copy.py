@@ -107,7 +107,8 @@ for kind, count in (("one large file", 1), ("small files", 160)):
     @case(f"a pinned tree of {kind} is published under a second name in a full cache")
     def _(context, count=count):
         _, (node,), _, _ = start_with_users(context, 1, {"cache": {"max_bytes": "24MiB"}})
-        source = write_tree(context.scratch.dir("source"), {str(number): os.urandom(20 * MIB // count) for number in range(count)})
+        files = {str(number): os.urandom(20 * MIB // count) for number in range(count)}
+        source = write_tree(context.scratch.dir("source"), files)
         for name in ("waggle://first", NAME):
             run(node, "publish", source, name)
         run(node, "rm", "waggle://first")

@@ -110,4 +110,5 @@ class Checks:
             rows = self._world.run(ROOT, node, "ls", "--names").reply["content"]
             return cached(node, "pinned") or [row for row in rows if row["name"].startswith("waggle:")] or (
                 os.listdir(volumes) if volumes.exists() else [])
-        self.eventually("5: space does not return", lambda: [(node.name, rest) for node in self._world.up if (rest := left(node))])
+        self.eventually("5: space does not return",
+                        lambda: [(node.name, rest) for node in self._world.up if (rest := left(node))])

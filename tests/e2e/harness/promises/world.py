@@ -65,7 +65,8 @@ class Branch:
         self._hub, self._repo, self.versions, self.current = world.hub, world.hub.add("org/model", {}), {}, None
 
     def add(self, files):
-        self.current = self._repo.commit({path: Lfs(content) if len(content) > 9999 else content for path, content in files.items()})
+        self.current = self._repo.commit({path: Lfs(content) if len(content) > 9999 else content
+                                          for path, content in files.items()})
         self.versions[self.current] = files
 
     def revert(self, version):

@@ -159,4 +159,10 @@ TEST_SUITE("transfer/session_path") {
     CHECK_FALSE(path_in_use(six, addresses, addresses).is_fallback);
     CHECK_FALSE(path_in_use(on_network(3), addresses, addresses).advertised);
   }
+
+  TEST_CASE("a peer on loopback is shown at its own address, although it connects from another") {
+    const std::vector addresses{Endpoint::v4(127, 0, 0, 22, 7947)};
+    CHECK(path_in_use(Endpoint::v4(127, 0, 0, 1, 40000), addresses, addresses).advertised ==
+          addresses.front());
+  }
 }
