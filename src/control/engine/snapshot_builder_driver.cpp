@@ -108,6 +108,9 @@ JobStep SnapshotBuilder::record() {
     const std::string id = made.snapshot->id();
     const SnapshotPtr old = deps_.snapshots.find(id);
     // The same version may come with newer metadata, which the pin has to cover.
+    if (old && !old->files.empty() &&
+        deps_.pins.table().is_fixed(old->pin, old->files.front().digest))
+      made.is_pin_fixed = true;
     // The snapshot has the time of its pin, which an earlier `unpin --all` does not end.
     if (options_.pin) {
       auto renewed = std::make_shared<Snapshot>(*made.snapshot);
@@ -148,13 +151,11 @@ JobStep SnapshotBuilder::pin() {
     const cache::ImagePin& own = made->snapshot->pin;
     deps_.pins.change([&](cache::PinTable& table) {
       const auto& files = made->snapshot->files;
-      const bool is_fixed =
-          made->is_pin_fixed || (!files.empty() && table.is_fixed(own, files.front().digest));
       table.remove([&](const cache::ImagePin& pin) {
         return pin == own || (made->replaced && made->replaced(pin));
       });
       for (const Digest& blob : made->snapshot->blobs()) table.add(own, blob);
-      if (is_fixed) table.fix(own, files.front().digest, made->snapshot->version);
+      if (made->is_pin_fixed) table.fix(own, files.front().digest, made->snapshot->version);
     });
     deps_.snapshots.note_pinned(*made->snapshot);
   }

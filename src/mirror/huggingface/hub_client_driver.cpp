@@ -501,7 +501,10 @@ asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route
   const auto blobs = listings_.find(route, caller);
   if (blobs.empty()) co_return std::nullopt;
   const BlobOwner owner = owner_of(route, caller);
-  const auto listing = co_await listings_.choose(blobs, owner);
+  const auto head =
+      caller.is_offline ? std::nullopt : kept(branch_name(endpoint_, route, any_scope));
+  const std::string commit = head ? head->commit : "";
+  const auto listing = co_await listings_.choose(blobs, owner, commit);
   if (!listing) co_return std::nullopt;
   const bool is_outdated = co_await has_newer_commit(route, caller, listing);
   if (is_outdated) co_return std::nullopt;

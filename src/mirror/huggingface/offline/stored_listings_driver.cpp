@@ -99,16 +99,23 @@ bool StoredListings::has_folder(const HubRoute& route, const HubCaller& caller) 
 }
 
 boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::choose(
-    std::vector<ListingBlob> blobs, BlobOwner owner) {
+    std::vector<ListingBlob> blobs, BlobOwner owner, std::string head) {
   const IsAvailable is_available = [this](const Digest& blob) { return store_.is_available(blob); };
   // Reading from a holder that is gone would only cost time.
   const auto is_gone = [&](const ListingBlob& one) { return !is_available(one.root.digest); };
   if (!std::ranges::all_of(blobs, is_gone)) std::erase_if(blobs, is_gone);
   if (blobs.size() == 1) co_return co_await load(blobs.front().root, owner);
-  std::string key;
+  std::string key = head;
   for (const ListingBlob& one : blobs) key += one.root.digest.hex() + (one.is_kept() ? "+" : "");
   if (const auto index = choices_.find(steady_now(), key))
     co_return co_await load(blobs[*index].root, owner);
+  for (std::size_t index = 0; !head.empty() && index < blobs.size(); ++index) {
+    const auto listing = co_await load(blobs[index].root, owner);
+    if (!listing || listing->commit != head) continue;
+    if (index == 0 || is_selection(*listing) || !is_complete(*listing, is_available)) break;
+    choices_.insert(steady_now(), key, *listing, index);
+    co_return listing;
+  }
   std::vector<std::shared_ptr<const StoredListing>> listings;
   content::VersionChoice choice(blobs.size());
   while (const auto index = choice.next()) {

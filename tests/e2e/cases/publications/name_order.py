@@ -177,3 +177,17 @@ def _(context):
     for node in staying:
         expect_equal(run_json(node, "get", NAME, "-o", context.scratch.dir("copy")).get("warning"), None, "the warning")
     expect_equal(run(staying[0], "rm", "--all", NAME).stderr, "", "the warnings of rm")
+
+
+@case("a branch that has moved back to a commit with fewer files means that one in an outage")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", {"a": b"good"})
+    (node,), good = start_nodes(context, hub, hub.config(), {}), repo.resolve()
+    run(node, "warm", "--pin", MODEL)
+    repo.commit({"a": b"bad", "added": b"bad"})
+    run(node, "warm", MODEL)
+    repo.refs["refs/heads/main"] = good
+    run(node, "get", MODEL, "-o", context.scratch.dir("copy"))
+    hub.stop()
+    expect_equal(run_json(node, "mount", MODEL, f"{node.home}/mount")["version"], good, "the commit")

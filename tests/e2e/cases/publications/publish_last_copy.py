@@ -189,3 +189,15 @@ def _(context):
     os.chmod(f"{source}/x", 0)
     expect("Permission denied" in alice.run(node, "publish", source, NAME, status=1).stderr, "the cause")
     expect_equal(pinned_versions(node), sorted(versions[2:]), "the pins")
+
+
+@case("an operator's pin of a version outlasts a publication of the same files with other times")
+def _(context):
+    _, (node,), _, _ = start_with_users(context, 1)
+    source = step(context)
+    version = run_json(node, "publish", source, NAME)["version"]
+    run(node, "warm", "--pin", f"{NAME}@{version}")
+    os.utime(f"{source}/weights", (10**9, 10**9))
+    run(node, "publish", source, NAME)
+    run(node, "publish", step(context), NAME, "--keep", "1")
+    expect(version in pinned_versions(node), "the pin has ended")

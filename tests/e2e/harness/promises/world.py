@@ -13,7 +13,7 @@ import urllib.parse
 
 from ..clients.basic import HOST, http_get, http_request
 from ..mocks.hub_content import Lfs
-from ..mocks.mock_hub import MockHub
+from ..mocks.mock_hub import MockHub, Response
 from ..mocks.mock_registry import MockRegistry, error
 from ..nodes.cluster import merged, program
 from ..operations.artifacts import make_artifact
@@ -73,7 +73,7 @@ class Branch:
         self.current = self._repo.refs["refs/heads/main"] = version
 
     def set_down(self, is_down):
-        self._hub.filters[:] = [lambda _request, _proceed: error(503, "UNAVAILABLE")] * is_down
+        self._hub.filters[:] = [lambda _request, _proceed: Response(503)] * is_down
 
     def meaning_for_client(self, node):
         return http_request("HEAD", f"{node.huggingface}/org/model/resolve/main/step").headers.get("x-repo-commit")
