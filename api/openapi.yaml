@@ -1120,6 +1120,17 @@ components:
             action: { type: string, enum: [local, peers, upstream, bypass, fail, unknown] }
             reason: { type: string, description: "a code such as cached, held_by_peers, not_in_cluster, paused or host_not_allowed" }
             message: { type: string }
+        plan:
+          type: array
+          description: the sources of the part that is hardest to get, in the order in which a read turns to them
+          items:
+            type: object
+            required: [source, reason, proof, message]
+            properties:
+              source: { type: string, description: "a code such as cache, swarm, stream or origin; none: the read fails" }
+              reason: { type: string, description: "a code such as cached, held_by_peers, not_in_cluster or no_room" }
+              proof: { type: string, enum: [no_bytes, digest, digest_at_end, digest_later, checksums_or_expiry, none] }
+              message: { type: string }
         notes: { type: array, items: { type: string } }
         last_problem:
           type: object

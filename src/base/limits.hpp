@@ -276,8 +276,10 @@ inline constexpr std::uint64_t token_body_bytes_max = 1 * MiB;
 inline constexpr Duration upstream_body_gap = 2500ms;  ///< without a byte of a body: it has stalled
 inline constexpr std::uint64_t upstream_rate_bytes_min =
     20 * KiB;  ///< what such a gap's worth of waiting brings, or it is dead
-inline constexpr std::size_t upstream_resumes_max = 16;      ///< of one body that broke off
-inline constexpr std::size_t upstream_vain_resumes_max = 3;  ///< of them in a row without a byte
+/// Times upstream.idle_timeout: how long a request waits for a response, and for the first byte of
+/// its body, if its client has no fallback.
+inline constexpr int upstream_head_patience = 30, upstream_body_patience = 6;
+inline constexpr std::size_t upstream_vain_resumes_max = 3;  ///< of one body, in a row without a byte
 inline constexpr Duration upstream_pause_max = 60s;          ///< whatever Retry-After says
 inline constexpr std::size_t upstream_pauses_max = 256;      ///< the one that ends first goes first
 inline constexpr std::size_t upstream_troubles_max = 256;    ///< kinds of log lines remembered

@@ -82,6 +82,7 @@ std::vector<Finding> see_node(const Options& options, const DoctorOptions& docto
   check_registries(doctor.registries_config, true, findings);
   check_docker(doctor.docker_config, strings_in(*report, "mirrors"), findings);
   check_overlaybd(doctor.overlaybd_config, strings_in(*report, "mirrors"), findings);
+  check_proxy_variables(findings);
   check_tainted(status->value("tainted", Json()), containerd_root(doctor), findings);
   return findings;
 }

@@ -5,6 +5,7 @@
 #include "base/endpoint.hpp"
 #include "base/files/json_document.hpp"
 #include "base/files/toml_document.hpp"
+#include "cli/proxy_variables.hpp"
 #include "cli/runtimes/apptainer_logins_driver.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
 #include "cli/runtimes/files_driver.hpp"
@@ -18,6 +19,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 namespace waggle::cli {
@@ -205,6 +207,27 @@ void check_docker(const std::string& config_file, const std::vector<std::string>
   } else {
     check_hosts_files(tree, tree.roots.front(), mirrors, out);
   }
+}
+
+void check_proxy_variables(std::vector<Finding>& out) {
+  const auto first_of = [](std::initializer_list<const char*> names) {
+    for (const char* name : names) {
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+      if (const char* value = std::getenv(name); value != nullptr && *value != 0)
+        return std::string(value);
+    }
+    return std::string();
+  };
+  const auto endpoint = mirror::Url::parse(first_of({"HF_ENDPOINT"}));
+  if (endpoint && endpoint->origin.tls) return;
+  const std::string host = endpoint ? endpoint->origin.host : "127.0.0.1";
+  if (!is_xet_sent_to_proxy(first_of({"HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"}),
+                            first_of({"NO_PROXY", "no_proxy"}), host))
+    return;
+  out.push_back({"warn", "proxy",
+                 "hf_xet sends its requests for " + host +
+                     " to http_proxy, so downloads fail and the proxy may see the Hub token",
+                 "add " + host + " to no_proxy and NO_PROXY, without a port; * is not enough"});
 }
 
 void check_overlaybd(const std::string& config_file, const std::vector<std::string>& mirrors,

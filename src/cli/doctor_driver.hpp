@@ -37,6 +37,10 @@ void check_containerd(const DoctorOptions& options, const std::vector<std::strin
 void check_docker(const std::string& config_file, const std::vector<std::string>& mirrors,
                   std::vector<Finding>& out);
 
+/// Whether Hugging Face clients in this environment reach the node that HF_ENDPOINT names, or else
+/// this one; no finding if they do.
+void check_proxy_variables(std::vector<Finding>& out);
+
 /// Whether overlaybd reads through one of `mirrors`; no finding if `config_file` does not exist.
 /// @param config_file  overlaybd.json
 void check_overlaybd(const std::string& config_file, const std::vector<std::string>& mirrors,

@@ -7,12 +7,16 @@
 #include "http/watchdog_driver.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <vector>
 
 namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
+
+/// Of one request; each may cost a request to the origin.
+constexpr std::size_t ranges_at_once = 8;
 
 /// Cancels a reader whose origin has failed for another reason than a rate limit.
 class OriginWatch {
@@ -51,6 +55,7 @@ content::Async<T> read_for_client(HttpExchange* exchange, content::BlobReader* r
   const content::Deadline deadline = exchange->begun() && patience.gap
                                          ? std::chrono::steady_clock::now() + *patience.gap
                                          : patience.first_byte;
+  if (!exchange->begun() && reader->waits_for_others()) exchange->park();
   std::optional<OriginWatch> watch;
   if (!exchange->begun() && patience.if_origin_failed != content::no_deadline &&
       !reader->complete_file_descriptor())
@@ -207,10 +212,13 @@ asio::awaitable<void> BlobAnswer::send_ranges(
   for (auto& [name, value] : head.headers) {
     if (name == "Content-Type") value.swap(type);
   }
-  std::vector<std::unique_ptr<content::BlobReader>> readers;  // all fetch at once
+  std::deque<std::unique_ptr<content::BlobReader>> readers;  // all of these fetch at once
+  const auto open_range = [&](std::size_t index) {
+    readers.push_back(open({RangeSpec::Kind::closed, ranges[index].first, ranges[index].last, 0}));
+  };
   std::vector<std::string> openings;
   for (const ByteRange& range : ranges) {
-    readers.push_back(open({RangeSpec::Kind::closed, range.first, range.last, 0}));
+    if (readers.size() < ranges_at_once) open_range(readers.size());
     openings.push_back("\r\n--" + boundary + "\r\nContent-Type: " + type +
                        "\r\nContent-Range: " + content_range_text(range, size) + "\r\n\r\n");
     *head.content_length += openings.back().size() + range.size();
@@ -225,8 +233,15 @@ asio::awaitable<void> BlobAnswer::send_ranges(
   exchange_.begin(std::move(head));
   for (std::size_t i = 0; i < ranges.size() && !served_.cut; ++i) {
     const std::optional<ByteRange> range = ranges[i];
+    if (i >= ranges_at_once) {
+      const auto info = co_await open_reader(readers.front().get());
+      if (!info) co_return cut(info.error());
+      if (info->size != size) co_return cut(MirrorError::rejected);
+    }
     const bool is_sent = co_await send(as_bytes(openings[i]));
-    if (is_sent) co_await send_blob(readers[i].get(), size, range);
+    if (is_sent) co_await send_blob(readers.front().get(), size, range);
+    if (i + ranges_at_once < ranges.size()) open_range(i + ranges_at_once);
+    readers.pop_front();
   }
   if (!served_.cut) co_await send(as_bytes(closing));
 }

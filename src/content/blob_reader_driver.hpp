@@ -51,9 +51,9 @@ class BlobReader {
   virtual Async<BodyPart> next(mirror::ByteRange rest, Deadline deadline) = 0;
   /// Ends the current wait and all later ones with MirrorError::canceled.
   virtual void cancel();
-  /// ReadPolicy::is_prefetch, for the reader of an object.
+  /// Urgency::prefetch, for the reader of an object.
   virtual void set_prefetch(bool /*is_prefetch*/) {}
-  /// Ends ReadPolicy::is_ahead.
+  /// Ends Urgency::ahead.
   virtual void client_arrived() {}
 
   /// True if the last part came from a blob whose digest is proven.
@@ -74,6 +74,8 @@ class BlobReader {
   /// True while transfer.max_download holds the node back. An operation that has timed out may then
   /// be repeated.
   [[nodiscard]] virtual bool is_at_download_limit() const { return false; }
+  /// True if it only waits for a download that an earlier reader has begun.
+  [[nodiscard]] virtual bool waits_for_others() const { return false; }
 
   /// Spawns `work`. Once the reader is canceled or destroyed, `work` does not begin and `done` is
   /// not called, so both may refer to the reader and its owner.
@@ -160,6 +162,9 @@ class WrappingReader : public BlobReader {
   }
   [[nodiscard]] bool is_at_download_limit() const override {
     return inner_ && inner_->is_at_download_limit();
+  }
+  [[nodiscard]] bool waits_for_others() const override {
+    return inner_ && inner_->waits_for_others();
   }
 
  protected:

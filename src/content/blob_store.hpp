@@ -5,6 +5,7 @@
 #include "base/digest.hpp"
 #include "content/blob_reader.hpp"
 #include "content/place.hpp"
+#include "content/read_policy.hpp"
 #include "http/range.hpp"
 
 #include <cstdint>
@@ -18,43 +19,6 @@ namespace waggle::content {
 
 class Origin;
 class ProvisionalBlob;
-
-/// What the client of one read needs.
-struct ReadPolicy {
-  /// The metric label under which the bytes are counted.
-  Protocol protocol = Protocol::oci;
-  /// Withholds the blob's last limits::held_tail_bytes until its digest is proven, so that the
-  /// client never completes a wrong blob. Otherwise each chunk is served once it is verified.
-  bool hold_tail = true;
-  /// The client reads scattered ranges on demand: the range is fetched first, and a short range is
-  /// complete before the reader is open. Subject to `mirror.lazy_reads`.
-  bool lazy = false;
-  /// With `lazy`: only the ranges that clients ask for are fetched, until they read on in sequence
-  /// or have asked for much of the blob. `hold_tail` then spares a footer.
-  bool sparse = false;
-  /// With `sparse`: the client will be back for more, so the rest is fetched while it pauses.
-  bool prefetches = false;
-  /// The reader will only be opened, so nothing is fetched.
-  bool size_only = false;
-  /// The caller looks at the bytes, so all parts are in memory. A worker reads them from the file.
-  bool needs_copy = false;
-  /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with
-  /// not_found; for other clients the blob is passed through.
-  bool can_fall_back = false;
-  /// The client is containerd, which writes the blob to its own store.
-  bool is_containerd = false;
-  /// The credential may expire during the download, and the client cannot bring a new one.
-  bool needs_one_request = false;
-  /// Nobody waits for the bytes, so other reads go first.
-  bool is_prefetch = false;
-  /// The client is still reading an earlier part of the same object.
-  bool is_ahead = false;
-
-  /// Makes the read lazy and sparse if the client asks for a short range.
-  void follow_range(const std::optional<mirror::RangeSpec>& range, std::uint64_t bytes_max) {
-    lazy = sparse = range && range->is_within(bytes_max);
-  }
-};
 
 struct BlobRef {
   Digest digest;

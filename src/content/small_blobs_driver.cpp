@@ -63,7 +63,7 @@ class MemoryOrigin final : public content::Origin {
 asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, content::BlobRef blob,
                                                    Duration time_max) {
   const auto deadline = std::chrono::steady_clock::now() + time_max;
-  blob.policy.needs_copy = true;
+  blob.policy.delivery = content::Delivery::memory;
   const auto reader = store->open(blob, std::nullopt);
   const std::uint64_t size = blob.size.value_or(0);
   const auto info = co_await reader->open(deadline);
@@ -78,7 +78,7 @@ content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, MemoryOri
   const content::Protocol protocol = origin.protocol();
   content::BlobRef blob{digest, size, std::make_shared<MemoryOrigin>(std::move(origin)), {}};
   blob.policy.protocol = protocol;
-  blob.policy.can_fall_back = true;
+  blob.policy.client = content::ReadClient::falls_back;
   return blob;
 }
 
@@ -89,10 +89,8 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobOwner owner) {
   content::BlobRef blob = memory_blob(digest, size, MemoryOrigin(owner, true));
   if (owner.fallback) blob.origin = std::move(owner.fallback);
-  blob.policy.lazy = blob.policy.sparse = owner.is_sparse;
-  blob.policy.hold_tail = !owner.is_sparse;
-  blob.policy.is_prefetch = owner.is_prefetch;
-  blob.policy.is_ahead = owner.is_ahead;
+  if (owner.is_sparse) blob.policy.kind = content::ReadKind::scattered;
+  blob.policy.urgency = owner.urgency;
   return blob;
 }
 

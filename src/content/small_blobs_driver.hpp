@@ -27,9 +27,8 @@ struct BlobOwner {
   content::Supply supply{};  ///< see content::Origin::supply()
   /// Null, or where the blob is fetched if its holders fail or are slow.
   std::shared_ptr<const content::Origin> fallback{};
-  bool is_sparse = false;    ///< see content::ReadPolicy::sparse
-  bool is_prefetch = false;  ///< see content::ReadPolicy::is_prefetch
-  bool is_ahead = false;     ///< see content::ReadPolicy::is_ahead
+  bool is_sparse = false;  ///< see content::is_sparse()
+  content::Urgency urgency = content::Urgency::awaited;
 };
 
 /// A blob that can come only from the cache or from its holders, as a part of an object.

@@ -111,6 +111,12 @@ bool is_connect_error(boost::system::error_code error) noexcept {
          error == MirrorError::proxy_failed || error == MirrorError::tls_failed;
 }
 
+bool is_passing(boost::system::error_code error) noexcept {
+  return error == MirrorError::unavailable || error == MirrorError::timeout ||
+         error == MirrorError::short_body || error == MirrorError::protocol ||
+         error == MirrorError::rate_limited;
+}
+
 bool is_permanent(boost::system::error_code error) noexcept {
   return is_unauthorized(error) || error == MirrorError::refused_host ||
          error == MirrorError::refused_address || error == MirrorError::proxy_failed ||

@@ -62,6 +62,8 @@ inline boost::system::error_code make_error_code(MirrorError error) noexcept {
 [[nodiscard]] bool is_unauthorized(boost::system::error_code error) noexcept;
 /// No connection came about, for a reason other than a timeout.
 [[nodiscard]] bool is_connect_error(boost::system::error_code error) noexcept;
+/// The server is alive, or may be, and a later request may succeed.
+[[nodiscard]] bool is_passing(boost::system::error_code error) noexcept;
 /// The same request from this node would fail in the same way, so the client should fall back.
 [[nodiscard]] bool is_permanent(boost::system::error_code error) noexcept;
 

@@ -18,6 +18,7 @@ mirror_sources = files(
   'huggingface/listed_hashes_driver.cpp',
   'huggingface/model_listing.cpp',
   'huggingface/model_reference.cpp',
+  'huggingface/offline/kept_calls_driver.cpp',
   'huggingface/offline/listing_choice.cpp',
   'huggingface/offline/stored_listing.cpp',
   'huggingface/offline/stored_listings_driver.cpp',

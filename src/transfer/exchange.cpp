@@ -335,6 +335,10 @@ void Exchange::set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_prefetch(reader, is_prefetch);
 }
 
+void Exchange::set_patient(SwarmId swarm, ReaderId reader) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->set_patient(reader);
+}
+
 void Exchange::set_read_ahead(SwarmId swarm, ReadAhead mode) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->set_read_ahead(mode);
 }

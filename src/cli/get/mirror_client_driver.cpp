@@ -1,7 +1,8 @@
-// The pause after a failure starts at 0.1 s and doubles.
+// An error with `X-Waggle-Source: upstream` is that of an origin which is alive.
 #include "cli/get/mirror_client_driver.hpp"
 
 #include "base/files/json_text.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "http/range.hpp"
 #include "mirror/huggingface/hub_document.hpp"
@@ -13,16 +14,19 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 namespace waggle::cli {
 namespace {
 
-/// 25 s in all, enough for waggled to restart, or for a store to stop throttling.
-constexpr unsigned connect_failures_max = 8;
+/// 25 s in all, enough for waggled to restart.
+constexpr BackoffPolicy reconnect_policy{.delay_min = std::chrono::milliseconds(100),
+                                         .retries_max = 8};
 /// The mirror has already retried whatever made it answer 5xx or break a body.
-constexpr unsigned server_failures_max = 4;
-/// Three of the Hub's rate-limit windows.
-constexpr std::chrono::seconds rate_limit_wait_max{900};
+constexpr BackoffPolicy mirror_failure_policy{.delay_min = std::chrono::milliseconds(100),
+                                              .retries_max = 4};
+
+constexpr Duration silent_retries_max = std::chrono::seconds(5);
 
 /// The message of a Hub error, {"error": TEXT}, of a registry's, {"errors": [{"message": TEXT}]},
 /// of /blobs, {"error": {"message": TEXT, "hint": TEXT}}, or of S3.
@@ -54,6 +58,15 @@ std::chrono::seconds retry_after_of(const MirrorHead& head) {
   return std::chrono::seconds(std::clamp(seconds, 1ULL, 86'400ULL));
 }
 
+/// nullopt if the answer is final.
+std::optional<Setback> setback_of(const MirrorHead& head, std::string_view message) {
+  if (head.status == 429) return Setback::throttled;
+  if (head.status < 500 || head.status == 501) return std::nullopt;
+  if (head.header("x-waggle-source") == "upstream" || message.starts_with("SlowDown"))
+    return Setback::passing;
+  return head.status == 503 || head.status == 504 ? std::optional(Setback::brief) : std::nullopt;
+}
+
 }  // namespace
 
 MirrorClient::MirrorClient(const MirrorAccess& access, Progress& progress,
@@ -61,7 +74,9 @@ MirrorClient::MirrorClient(const MirrorAccess& access, Progress& progress,
     : access_(access),
       progress_(progress),
       is_cancelled_(is_cancelled),
-      connection_(access, is_cancelled) {}
+      connection_(access, is_cancelled),
+      retries_(mirror_failure_policy),
+      reconnects_(reconnect_policy) {}
 
 bool MirrorClient::sleeps(Duration duration) const {
   const auto end = std::chrono::steady_clock::now() + duration;
@@ -72,8 +87,13 @@ bool MirrorClient::sleeps(Duration duration) const {
   return false;
 }
 
-bool MirrorClient::backs_off(unsigned failures_max) {
-  return backoff_.retry_count() < failures_max && sleeps(backoff_.next_delay());
+bool MirrorClient::backs_off(Setback setback, Duration asked) {
+  const auto delay = retries_.after(steady_now(), setback, asked);
+  if (delay && setback == Setback::throttled) {
+    progress_.say(fmt::format("the server limits the request rate; waiting {} s",
+                              std::chrono::ceil<std::chrono::seconds>(*delay).count()));
+  }
+  return delay && sleeps(*delay);
 }
 
 Result<void> MirrorClient::read_body(std::string& body) {
@@ -103,36 +123,31 @@ mirror::FileError MirrorClient::refusal(const MirrorHead& head) {
 }
 
 mirror::FileResult<MirrorHead> MirrorClient::start(const MirrorRequest& request) {
-  for (std::chrono::seconds waited{0};;) {
+  for (bool has_told = false;;) {
     const auto head = connection_.request(request);
     if (!head && head.error() == BaseError::truncated)
       return mirror::FileError{"the file cannot be read to its end; was it changed meanwhile?"};
     if (!head) {
       const bool may_return =
           access_.has_answered && head.error() != boost::system::errc::timed_out;
-      if (may_return && backs_off(connect_failures_max)) continue;
+      if (may_return && !reconnects_.is_exhausted() && sleeps(reconnects_.next_delay())) continue;
       return mirror::FileError{fmt::format("cannot reach the mirror at {}: {}", access_.shown(),
                                            head.error().message())};
     }
     access_.has_answered = true;
+    reconnects_.reset();
     if (head->status / 100 == 2) return *head;
     mirror::FileError error = refusal(*head);
-    if (head->status == 429) {
-      const std::chrono::seconds pause = retry_after_of(*head);
-      waited += pause;
-      if (waited > rate_limit_wait_max) return error;
-      progress_.say(fmt::format("the server limits the request rate; waiting {} s", pause.count()));
-      if (!sleeps(pause)) return error;
-    } else if (head->status == 503 && error.message.starts_with("SlowDown")) {
-      if (!backs_off(connect_failures_max)) return error;
-    } else if ((head->status != 503 && head->status != 504) || !backs_off(server_failures_max)) {
-      return error;
-    }
+    const auto setback = setback_of(*head, error.message);
+    if (retries_.failing_for(steady_now()) >= silent_retries_max && !std::exchange(has_told, true))
+      progress_.say(error.message + "; trying again");
+    const Duration asked = head->status == 429 ? retry_after_of(*head) : Duration();
+    if (!setback || !backs_off(*setback, asked)) return error;
   }
 }
 
 mirror::FileResult<MirrorHead> MirrorClient::head(const std::string& target) {
-  backoff_.reset();
+  retries_.note_progress();
   return start({"HEAD", target});
 }
 
@@ -152,7 +167,7 @@ mirror::FileResult<MirrorDocument> MirrorClient::document(const std::string& tar
 }
 
 mirror::FileResult<MirrorDocument> MirrorClient::call(const MirrorRequest& request) {
-  for (backoff_.reset();;) {
+  for (retries_.note_progress();;) {
     const auto head = start(request);
     if (!head) return head.error();
     MirrorDocument document{*head, {}};
@@ -160,7 +175,7 @@ mirror::FileResult<MirrorDocument> MirrorClient::call(const MirrorRequest& reque
     if (read) return document;
     if (read.error() == BaseError::limit_exceeded)
       return mirror::FileError{"the Hub's answer is larger than the limit of 32 MiB"};
-    if (!backs_off(server_failures_max))
+    if (!backs_off(Setback::brief))
       return mirror::FileError{"the mirror's answer was cut short: " + read.error().message() +
                                "; see waggled's log"};
   }
@@ -195,7 +210,7 @@ mirror::FileResult<void> MirrorClient::resume(const std::string& target, std::ui
 mirror::FileResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
                                                 const DownloadSink& file,
                                                 const std::optional<std::string>& etag) {
-  backoff_.reset();
+  retries_.note_progress();
   for (std::uint64_t furthest = file.size(); file.size() < size;) {
     if (auto resumed = resume(target, size, file, etag); !resumed) return resumed;
     auto piece = connection_.read();
@@ -206,9 +221,9 @@ mirror::FileResult<void> MirrorClient::download(const std::string& target, std::
       if (!appended) return appended;
       progress_.add_fetched(piece->size());
     }
-    if (file.size() > furthest) backoff_.reset();
+    if (file.size() > furthest) retries_.note_progress();
     furthest = std::max(furthest, file.size());
-    if (file.size() < size && !backs_off(server_failures_max)) {
+    if (file.size() < size && !backs_off(Setback::brief)) {
       return mirror::FileError{fmt::format(
           "the mirror keeps ending the file after {} of {} bytes; waggled's log says why",
           file.size(), size)};

@@ -2,7 +2,7 @@
 // one client.
 #pragma once
 
-#include "base/backoff.hpp"
+#include "base/retries.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "trees/file_error.hpp"
@@ -68,7 +68,7 @@ class MirrorClient {
   [[nodiscard]] Result<void> read_body(std::string& body);
   [[nodiscard]] mirror::FileError refusal(const MirrorHead& head);
   /// Counts a failure and waits before the next attempt; false if there is to be none.
-  [[nodiscard]] bool backs_off(unsigned failures_max);
+  [[nodiscard]] bool backs_off(Setback setback, Duration asked = {});
   [[nodiscard]] bool sleeps(Duration duration) const;
 
   MirrorAccess access_;
@@ -76,7 +76,8 @@ class MirrorClient {
   std::function<bool()> is_cancelled_;
   MirrorConnection connection_;
   /// Is reset when a call begins or brings new bytes.
-  Backoff backoff_{BackoffPolicy{std::chrono::milliseconds(100)}};
+  Retries retries_;
+  Backoff reconnects_;
 };
 
 }  // namespace waggle::cli

@@ -92,6 +92,11 @@ std::string format_explanation(const InspectJson& explanation, double now) {
   rows.push_back({"size", size});
   rows.push_back({"held by", holders_text(explanation)});
   rows.push_back({"now", explanation.at("request").value("message", "")});
+  std::size_t number = 0;
+  for (const InspectJson& step : explanation.value("plan", InspectJson::array())) {
+    ++number;
+    rows.push_back({number == 1 ? "plan" : "", std::to_string(number) + ". " + step.value("message", "")});
+  }
   if (const InspectJson& problem = explanation.at("last_problem"); problem.is_object()) {
     rows.push_back({problem.at("type") == "fallback" ? "last fallback" : "last failure",
                     format_seconds(std::max(0.0, now - problem.value("time", now))) +

@@ -3,6 +3,7 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
+#include "base/retries.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/error.hpp"
 
@@ -60,6 +61,7 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
       const auto count = co_await request_->read_batch(buffer, std::min(bytes_min, buffer.size()));
       if (count && *count > 0) {
         rest_.first += *count;
+        is_patient_ = true;
         object_.source->on_bytes(*count);
         std::array<std::byte, 1> end{};
         if (is_complete()) (void)co_await request_->read_some(end);  // frees the connection
@@ -71,7 +73,8 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
     // The servers behind one URL may give the same file different ETags.
     const bool is_final =
         error == MirrorError::changed ? object_.source->is_s3 : is_permanent(error);
-    const Duration patience = std::exchange(is_throttled_, false) ? throttling_max : outage_max;
+    Duration patience = std::exchange(is_throttled_, false) ? throttling_max : outage_max;
+    if (is_patient_ && is_passing(error)) patience = Retries::passing_max;
     const bool may_wait = error != MirrorError::changed && steady_now() - began < patience;
     if (is_final || !may_retry_ || (backoff.is_exhausted() && !may_wait)) co_return error;
     const Duration asked =

@@ -101,6 +101,8 @@ class RangeStream {
   /// At least one byte; fails with MirrorError::changed if the server has another version or none.
   /// @pre !is_complete()
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer);
+  /// The client has bytes from another source, so a failure could no longer get a status.
+  void set_patient() { is_patient_ = true; }
   /// From now on the first failure is final.
   void forbid_retries() { may_retry_ = false; }
   /// After MirrorError::changed: the next read() asks for the version by its id.
@@ -119,6 +121,7 @@ class RangeStream {
   std::optional<Duration> retry_after_;
   bool is_throttled_ = false;  ///< the last response was 429 or 503
   bool may_retry_ = true;
+  bool is_patient_ = false;
   bool by_id_ = false;
   bool has_bytes_ = false;
   bool is_canceled_ = false;

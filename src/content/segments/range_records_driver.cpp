@@ -24,6 +24,8 @@ constexpr Duration group_wait_max = std::chrono::milliseconds(3);
 constexpr Duration range_hedge_after = std::chrono::seconds(3);
 /// A reader waits so long behind records that it does not need, in another reader's long request.
 constexpr Duration queue_wait_max = std::chrono::milliseconds(250);
+/// After that the server counts as down, and a reader gets the expired record.
+constexpr Duration renewal_wait_max = std::chrono::seconds(2);
 constexpr Duration locate_time_max = std::chrono::milliseconds(50);
 
 std::uint64_t record_start(std::uint64_t offset) { return offset - offset % range_record_bytes; }
@@ -64,6 +66,8 @@ struct RangeRecords::Load {
   std::uint64_t offset = 0;
   Digest name;
   std::shared_ptr<const content::CachedRecord> record{};  ///< grows while it is fetched
+  std::shared_ptr<const content::CachedRecord> expired{};
+  std::shared_ptr<const RecordChecksums> checksums{};
   boost::system::error_code error{};
   State state = State::looking;
   std::optional<TimePoint> missed_at{};  ///< unless this node had the record
@@ -74,6 +78,18 @@ struct RangeRecords::Load {
 
   void wake_watchers() {
     for (const auto& watcher : std::exchange(watchers, {})) watcher(true);
+  }
+  [[nodiscard]] bool matches(const content::CachedRecord& found) const {
+    const bool is_right = !checksums || checksums->match(offset, found.bytes);
+    if (!is_right && source->on_wrong) source->on_wrong();
+    return is_right;
+  }
+  [[nodiscard]] content::RecordQuery query(bool can_use_server) const {
+    content::RecordQuery query = range_query(*source, offset, can_use_server);
+    query.accepts = [this, fits = std::move(query.accepts)](const content::CachedRecord& found) {
+      return fits(found) && matches(found);
+    };
+    return query;
   }
   [[nodiscard]] bool has_until(std::uint64_t last) const {
     return record && offset + record->bytes.size() >=
@@ -114,6 +130,10 @@ class RangeRecords::Reader final : public content::BlobReader {
   content::Async<content::BlobInfo> await_load(Load* load, content::Deadline deadline) {
     while (!load->has_until(last_)) {
       if (load->error) co_return load->error;
+      if (load->expired && !load->record && steady_now() >= opened_at_ + renewal_wait_max) {
+        load->record = load->expired;
+        break;
+      }
       load->watchers.emplace_back(unless_canceled([this](bool) { wake(); }));
       const content::Deadline look_at = std::chrono::steady_clock::now() + queue_wait_max;
       const auto error = co_await wait(std::min(deadline, look_at));
@@ -127,6 +147,7 @@ class RangeRecords::Reader final : public content::BlobReader {
   }
 
   RangeRecords& records_;
+  TimePoint opened_at_ = steady_now();
   std::optional<std::uint64_t> size_;
   std::vector<std::shared_ptr<Load>> loads_;
   std::uint64_t last_;
@@ -179,8 +200,14 @@ asio::awaitable<void> RangeRecords::look_up(std::shared_ptr<Load> load, Loads gr
     load->missed_at = steady_now();
     deps_.control.container_misses(false, std::nullopt);
   }
-  content::RecordQuery query = range_query(*load->source, load->offset, true);
+  if (load->source->checksums) load->checksums = co_await load->source->checksums();
+  content::RecordQuery query = load->query(true);
+  const TimePoint oldest = steady_now() - unproven_lifetime;
+  if (!load->checksums) query.confirmed_after = oldest;
   load->search = co_await deps_.cache.find(std::move(query));
+  const auto& evidence = load->search.evidence;
+  if (!load->checksums && (!evidence || evidence->confirmed <= oldest))
+    load->expired = std::exchange(load->search.record, nullptr);
   load->state = load->search.record ? Load::State::taken : Load::State::missing;
   if (load->search.record) finish(*load, {});
   if (std::ranges::count(group, Load::State::looking, &Load::state) > 0)
@@ -228,7 +255,7 @@ asio::awaitable<void> RangeRecords::fetch(Loads span) {
     if (!error) error = co_await fill(load.get(), *size);
     if (error && load->search.has_skipped_zones) {
       load->search = {};  // a search would wait for the claim of an earlier one
-      content::RecordQuery query = range_query(*load->source, load->offset, false);
+      content::RecordQuery query = load->query(false);
       load->search = co_await deps_.cache.find(std::move(query));
     }
     finish(*load, error);
@@ -261,7 +288,10 @@ content::Async<std::uint64_t> RangeRecords::open_upstream(Load* first, ByteRange
 
 void RangeRecords::finish(Load& load, boost::system::error_code error) {
   const content::ContentLabel& label = load.source->label;
-  const auto found = std::exchange(load.search, {}).record;
+  auto found = std::exchange(load.search, {}).record;
+  const bool is_refused = is_unauthorized(error) || error == MirrorError::not_found ||
+                          error == MirrorError::changed;
+  if (!found && error && !is_refused) found = load.expired;
   if (found) load.record = found;
   if (found && found->source == content::Source::peer) {
     deps_.on_bytes(label.protocol, content::Source::peer, found->bytes.size());
@@ -287,7 +317,8 @@ asio::awaitable<boost::system::error_code> RangeRecords::fill(Load* load, std::u
   record->bytes.reserve(record_bytes);  // readers point into it
   record->confirmed = steady_now();
   record->source = content::Source::upstream;
-  load->record = record;
+  // A record that can be checked is served only when it is complete.
+  if (!load->checksums && !load->record) load->record = record;
   const std::uint64_t end = std::min(load->offset + record_bytes, size);
   for (std::uint64_t at = load->offset; at < end; at = load->offset + record->bytes.size()) {
     const ByteRange rest{at, end - 1};
@@ -297,6 +328,8 @@ asio::awaitable<boost::system::error_code> RangeRecords::fill(Load* load, std::u
     deps_.control.container_misses(true, std::nullopt);
     load->wake_watchers();
   }
+  if (!record->bytes.empty() && !load->matches(*record)) co_return MirrorError::rejected;
+  load->record = record;
   if (!record->bytes.empty()) deps_.cache.put(*record, source.supply, false);
   if (source.on_fetched) source.on_fetched(size, record->bytes.size());
   co_return boost::system::error_code();

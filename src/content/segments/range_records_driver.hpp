@@ -6,6 +6,7 @@
 #include "content/origin_control_driver.hpp"
 #include "content/read_report.hpp"
 #include "content/segments/record_cache_driver.hpp"
+#include "content/segments/record_checksums.hpp"
 
 #include <functional>
 #include <map>
@@ -27,13 +28,18 @@ struct RangeSource {
   std::function<std::unique_ptr<content::BlobReader>(const ByteRange&)> fetch;
   /// May be empty. Is told the content's size and the bytes of each record from the server.
   std::function<void(std::uint64_t size, std::uint64_t bytes)> on_fetched{};
+  /// May be empty. Gives null until the content has been proven.
+  std::function<boost::asio::awaitable<std::shared_ptr<const RecordChecksums>>()> checksums{};
+  /// May be empty. A record has contradicted its checksum.
+  std::function<void()> on_wrong{};
 };
 
 /// All calls on the executor's thread.
 class RangeRecords {
  public:
-  /// What overlaybd itself fetches for a miss. All nodes must use the same.
-  static constexpr std::uint64_t record_bytes = 256 * limits::KiB;
+  static constexpr std::uint64_t record_bytes = RecordChecksums::record_bytes;
+  /// A record without a checksum is then fetched again, so that a wrong byte does not last.
+  static constexpr Duration unproven_lifetime = std::chrono::hours(1);
   /// A longer range is part of a download.
   static constexpr std::uint64_t read_bytes_max = 4 * limits::MiB;
 

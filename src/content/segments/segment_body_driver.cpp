@@ -166,7 +166,7 @@ void SegmentBody::open_reader(Slot& slot) {
       !on_piece_ && version.chunks_around({slot.part.first, wanted.last}).size() <
                         version.segment(slot.index()).size();
   BlobOwner owner{source.label.protocol, source.label.name, source.supply, {}, is_sparse,
-                  is_prefetch_,          slot.is_ahead};
+                  content::urgency_of(is_prefetch_, slot.is_ahead)};
 
   // A reader of the finished blob would bring a second time what the running fetch has.
   const auto running = fetches_->running(object_, slot.index());
@@ -268,6 +268,7 @@ std::uint64_t SegmentBody::last_unheld(const Slot& slot) const {
 void SegmentBody::begin_direct(std::uint64_t last) {
   report_.needs_network();
   direct_ = std::make_shared<RangeStream>(object_, ByteRange{rest_.first, last});
+  if (rest_.first > first_ && !on_piece_) direct_->set_patient();
   buffer_.resize(std::min(last + 1 - rest_.first, limits::http_write_bytes));
 }
 

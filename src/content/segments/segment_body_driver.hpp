@@ -97,6 +97,7 @@ class SegmentBody final : public content::BlobReader {
   std::deque<Slot> slots_;  ///< may be empty while `direct_` spans segments
   Bytes buffer_;
   std::shared_ptr<RangeStream> direct_;
+  std::uint64_t first_ = rest_.first;
 };
 
 }  // namespace waggle::mirror

@@ -140,8 +140,9 @@ std::unique_ptr<PieceReader> SegmentFetches::read(SegmentFetch& fetch, const Sou
   content::BlobRef blob =
       blob_of_holders(stand_in_for(object, fetch.index),
                       object.known->version.segment(fetch.index).size(), std::move(owner));
-  blob.policy.hold_tail = false;  // the digest will prove nothing
-  if (blob.policy.sparse) {       // only such a reader leaves a partial file
+  if (!content::is_sparse(blob.policy.kind)) {
+    blob.policy.kind = content::ReadKind::part;  // the digest will prove nothing
+  } else {                                       // only such a reader leaves a partial file
     object.source->on_segment(blob.digest);
     deps_.copies.open_segment(object.source->subject.item, fetch.lease, blob.digest);
   }

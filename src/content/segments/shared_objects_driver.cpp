@@ -145,7 +145,7 @@ class PiecesBody final : public content::BlobReader {
     locate_(slot.piece);
     const BlobOwner owner{.protocol = report_.label().protocol,
                           .name = report_.label().name,
-                          .is_prefetch = is_prefetch_};
+                          .urgency = content::urgency_of(is_prefetch_, false)};
     slot.reader = std::make_unique<PieceReader>(
         executor_, store_, blob_of_holders(slot.piece.digest, slot.piece.size, owner),
         rest_of(slot));

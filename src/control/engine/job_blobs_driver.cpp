@@ -19,6 +19,13 @@ content::Deadline stall_deadline() {
   return std::chrono::steady_clock::now() + warm_stall_time_max;
 }
 
+Trouble trouble_of_read(const content::BlobReader& reader, boost::system::error_code error) {
+  Trouble trouble(error);
+  if (mirror::is_passing(error) && mirror::is_passing(reader.upstream_error()))
+    trouble.retry = Trouble::Retry::passing;
+  return trouble;
+}
+
 }  // namespace
 
 JobBlobs::Reader JobBlobs::adopt(std::unique_ptr<content::BlobReader> reader,
@@ -35,14 +42,42 @@ JobBlobs::Reader JobBlobs::adopt(std::unique_ptr<content::BlobReader> reader,
 }
 
 content::Async<JobBlobs::OpenBlob> JobBlobs::open(content::BlobRef blob) {
-  if (core_.has_failed()) co_return mirror::MirrorError::canceled;
+  OpenBlob opened;
+  const JobOutcome outcome = co_await open(std::move(blob), &opened);
+  if (outcome) co_return outcome->error;
+  co_return opened;
+}
+
+JobStep JobBlobs::open(content::BlobRef blob, OpenBlob* opened) {
+  if (core_.has_failed()) co_return stopped();
   if (options_.is_offline && !deps_.store.is_available(blob.digest))
-    co_return mirror::MirrorError::not_found;
-  blob.policy.is_prefetch = !options_.is_awaited();
+    co_return Trouble(mirror::MirrorError::not_found);
+  blob.policy.urgency = content::urgency_of(!options_.is_awaited(), false);
+  if (!can_fall_back(blob.policy.client)) blob.policy.client = content::ReadClient::job;
   const Reader reader = adopt(deps_.store.open(blob, std::nullopt), blob.digest);
   const auto info = co_await reader->open(stall_deadline());
-  if (!info) co_return info.error();
-  co_return OpenBlob{reader, *info};
+  if (!info) {
+    Trouble trouble = trouble_of_read(*reader, info.error());
+    if (blob.origin->is_server() && retry_after_origin(info.error()) == Trouble::Retry::once)
+      trouble.retry = Trouble::Retry::once;
+    co_return trouble;
+  }
+  *opened = {reader, *info};
+  co_return std::nullopt;
+}
+
+JobStep JobBlobs::persist(std::function<JobStep()> step) {
+  for (Retries retries({});;) {
+    JobOutcome outcome = co_await step();
+    const bool is_repeated = outcome && !core_.has_failed() &&
+                             (outcome->retry == Trouble::Retry::passing ||
+                              outcome->retry == Trouble::Retry::once);
+    const auto delay =
+        is_repeated ? core_.delay_after(deps_.core.now(), retries, *outcome) : std::nullopt;
+    if (!delay) co_return outcome;
+    const auto never = [] { return false; };
+    co_await until(never, *delay);
+  }
 }
 
 JobStep JobBlobs::read_origin(std::shared_ptr<const content::Origin> origin,
@@ -50,7 +85,7 @@ JobStep JobBlobs::read_origin(std::shared_ptr<const content::Origin> origin,
   if (core_.has_failed()) co_return stopped();
   const Reader reader = adopt(deps_.store.pass_through(origin, protocol, std::nullopt));
   const auto info = co_await reader->open(stall_deadline());
-  if (!info) co_return Trouble(info.error());
+  if (!info) co_return trouble_of_read(*reader, info.error());
   if (info->size != size) co_return Trouble(mirror::MirrorError::rejected);
   co_return co_await drain(reader, 0, size, sink);
 }
@@ -59,7 +94,7 @@ JobStep JobBlobs::drain(Reader reader, std::uint64_t begin, std::uint64_t end, S
   while (begin < end && !core_.has_failed()) {
     const mirror::ByteRange rest{begin, end - 1};
     const auto part = co_await reader->next(rest, stall_deadline());
-    if (!part) co_return Trouble(part.error());
+    if (!part) co_return trouble_of_read(*reader, part.error());
     if (part->size == 0) co_return "it is shorter than its size";
     if (auto trouble = co_await sink(*part)) co_return trouble;
     begin += part->size;
@@ -69,12 +104,13 @@ JobStep JobBlobs::drain(Reader reader, std::uint64_t begin, std::uint64_t end, S
 
 content::Async<std::string> JobBlobs::read_text(content::BlobRef blob, std::uint64_t bytes_max) {
   core_.hold(blob.digest);
-  blob.policy.needs_copy = true;
-  const auto opened = co_await open(blob);
-  if (!opened) co_return opened.error();
-  if (opened->info.size > bytes_max) co_return mirror::MirrorError::too_large;
-  co_return co_await content::read_text(opened->reader.get(), 0, opened->info.size,
-                                        stall_deadline());
+  blob.policy.delivery = content::Delivery::memory;
+  OpenBlob opened;
+  const std::function<JobStep()> attempt = [&] { return open(blob, &opened); };
+  const JobOutcome outcome = co_await persist(attempt);
+  if (outcome) co_return outcome->error;
+  if (opened.info.size > bytes_max) co_return mirror::MirrorError::too_large;
+  co_return co_await content::read_text(opened.reader.get(), 0, opened.info.size, stall_deadline());
 }
 
 // The store does not tell if a write fails, and may be busy with an earlier one of the same blob.

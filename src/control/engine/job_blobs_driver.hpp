@@ -31,6 +31,10 @@ class JobBlobs {
 
   /// With --offline, a blob that no node holds fails with MirrorError::not_found.
   [[nodiscard]] content::Async<OpenBlob> open(content::BlobRef blob);
+  /// The same with a trouble that says whether to go on trying.
+  [[nodiscard]] JobStep open(content::BlobRef blob, OpenBlob* opened);
+  /// Repeats a step that is no file's, while its trouble is `passing` or `once`.
+  [[nodiscard]] JobStep persist(std::function<JobStep()> step);
   /// Reads past the cache. Fails unless the origin has this size.
   [[nodiscard]] JobStep read_origin(std::shared_ptr<const content::Origin> origin,
                                     content::Protocol protocol, std::uint64_t size, Sink sink);

@@ -125,19 +125,32 @@ void JobCore::count(TimePoint now, std::size_t file, std::uint64_t bytes, bool i
   progress_->add_present(bytes);
 }
 
-std::optional<Duration> JobCore::delay_after(OpenFile& file, const Trouble& trouble) {
-  if (trouble.retry == Trouble::Retry::never) return std::nullopt;
+std::optional<Duration> JobCore::delay_after(TimePoint now, Retries& retries,
+                                             const Trouble& trouble) {
+  using Retry = Trouble::Retry;
+  if (trouble.retry == Retry::never) return std::nullopt;
   if (trouble.pause > Duration::zero())
-    return ++file.pause_count > pauses_max ? std::nullopt : std::optional(trouble.pause);
-  if (++file.failure_count == attempts_max) return std::nullopt;
-  return std::chrono::seconds(trouble.retry == Trouble::Retry::later ? file.failure_count : 0);
+    return retries.after(now, Setback::throttled, trouble.pause);
+  if (trouble.retry == Retry::once) return retries.after(now, Setback::refusal);
+  if (trouble.retry != Retry::passing) {
+    const auto delay = retries.after(now, Setback::brief);
+    return delay && trouble.retry == Retry::at_once ? Duration::zero() : delay;
+  }
+  if (retries.failing_for(now) >= silent_retries_max && !std::exchange(has_told_of_retries_, true))
+    progress_->warn(trouble.problem + "; trying again");
+  return retries.after(now, Setback::passing);
 }
 
 void JobCore::end_attempt(TimePoint now, std::size_t file, const JobOutcome& outcome) {
   OpenFile& open = open_.at(file);
   if (outcome) {
+    // Wrong bytes are progress too, but their trouble does not pass.
+    if (outcome->retry == Trouble::Retry::passing && open.counted_bytes > open.furthest_bytes)
+      open.retries.note_progress();
+    open.furthest_bytes = std::max(open.furthest_bytes, open.counted_bytes);
     progress_->take_back(std::exchange(open.counted_bytes, 0));
-    if (const auto delay = delay_after(open, *outcome)) {
+    if (const auto delay = delay_after(now, open.retries, *outcome)) {
+      if (outcome->pause == Duration::zero()) ++open.failure_count;
       retries_.emplace(now + *delay, file);
       return;
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/retries.hpp"
 #include "control/engine/file_window.hpp"
 #include "control/engine/job_table.hpp"
 #include "control/engine/trouble.hpp"
@@ -20,8 +21,10 @@ namespace waggle::node {
 class JobCore {
  public:
   static constexpr int attempts_max = 3;
-  /// Pauses that the origin asks for do not count as attempts.
-  static constexpr int pauses_max = 10;
+  static constexpr BackoffPolicy brief_retries{.delay_min = std::chrono::seconds(1),
+                                               .retries_max = attempts_max - 1};
+  /// Then the user is told that the origin fails.
+  static constexpr Duration silent_retries_max = std::chrono::seconds(5);
 
   /// What a round needs besides the files that have a digest.
   struct Need {
@@ -63,6 +66,9 @@ class JobCore {
   /// Bytes of the running attempt. Those beyond the file's size are ignored.
   void count(TimePoint now, std::size_t file, std::uint64_t bytes, bool is_fetched);
   void end_attempt(TimePoint now, std::size_t file, const JobOutcome& outcome);
+  /// The delay before a step that has failed is repeated; nullopt: it has failed for good.
+  [[nodiscard]] std::optional<Duration> delay_after(TimePoint now, Retries& retries,
+                                                    const Trouble& trouble);
   /// See Inventory::on_blob_changed().
   void blob_changed(const Digest& blob);
   /// @pre is_idle()
@@ -101,11 +107,10 @@ class JobCore {
   struct OpenFile {
     std::uint64_t counted_bytes = 0;
     int failure_count = 0;
-    int pause_count = 0;
+    std::uint64_t furthest_bytes = 0;  ///< of any attempt
+    Retries retries{brief_retries};
   };
 
-  /// nullopt: the file has failed for good.
-  [[nodiscard]] static std::optional<Duration> delay_after(OpenFile& file, const Trouble& trouble);
   /// Ends the holds of hold_for() for the files in [first, end).
   void release_files(std::size_t first, std::size_t end);
 
@@ -121,6 +126,7 @@ class JobCore {
   bool is_second_run_ = false;
   bool is_finishing_ = false;
   bool is_unwanted_ = false;
+  bool has_told_of_retries_ = false;
 
   // Of the round.
   std::vector<std::uint64_t> sizes_;

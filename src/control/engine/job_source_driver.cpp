@@ -35,19 +35,20 @@ JobStep FileFetch::take(content::BodyPart part) {
 JobStep FileFetch::read(content::BlobRef blob) {
   hold(blob.digest);
   if (is_needless()) co_return std::nullopt;
-  blob.policy.needs_copy = job_.options.is_get;  // a chunked response cannot use sendfile
-  auto opened = co_await job_.blobs.open(blob);
-  if (!opened) co_return Trouble(opened.error());
-  const content::BlobInfo info = opened->info;
+  // A chunked response cannot use sendfile.
+  if (job_.options.is_get) blob.policy.delivery = content::Delivery::memory;
+  JobBlobs::OpenBlob opened;
+  if (auto trouble = co_await job_.blobs.open(blob, &opened)) co_return trouble;
+  const content::BlobInfo info = opened.info;
   if (blob.size.value_or(info.size) != info.size) co_return Trouble(mirror::MirrorError::rejected);
   if (!blob.size) job_.core.resize(index_, info.size);
   // It is here, and was verified lately.
-  if (!is_copied() && opened->reader->complete_file_descriptor()) co_return std::nullopt;
+  if (!is_copied() && opened.reader->complete_file_descriptor()) co_return std::nullopt;
   const JobBlobs::Sink sink = [this, info](content::BodyPart part) {
     part.source = info.source;
     return take(part);
   };
-  if (auto trouble = co_await job_.blobs.drain(std::move(opened->reader), 0, info.size, sink))
+  if (auto trouble = co_await job_.blobs.drain(std::move(opened.reader), 0, info.size, sink))
     co_return trouble;
   co_return co_await job_.blobs.kept(blob.digest, info.size);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "http/error.hpp"
 
 #include <boost/system/error_code.hpp>
 
@@ -12,7 +13,13 @@
 namespace waggle::node {
 
 struct Trouble {
-  enum class Retry : std::uint8_t { never, later, at_once };
+  enum class Retry : std::uint8_t {
+    never,
+    once,     ///< see Setback::refusal
+    later,    ///< see Setback::brief
+    passing,  ///< see Setback::passing
+    at_once,
+  };
 
   Trouble(std::string text, Retry when = Retry::never) : problem(std::move(text)), retry(when) {}
   Trouble(const char* text) : problem(text) {}
@@ -25,6 +32,13 @@ struct Trouble {
   Duration pause{};  ///< that the origin has asked for
   boost::system::error_code error;
 };
+
+/// For the error of a request to an origin.
+[[nodiscard]] inline Trouble::Retry retry_after_origin(boost::system::error_code error) {
+  if (mirror::is_passing(error)) return Trouble::Retry::passing;
+  const bool is_refusal = mirror::is_unauthorized(error) || error == mirror::MirrorError::not_found;
+  return is_refusal ? Trouble::Retry::once : Trouble::Retry::later;
+}
 
 /// nullopt: success.
 using JobOutcome = std::optional<Trouble>;

@@ -19,6 +19,7 @@
 #include "node/hub_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/object_server_driver.hpp"
+#include "node/read_runner_driver.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
 #include <deque>
@@ -507,6 +508,7 @@ asio::awaitable<ExplainResult> explain_content(ExplainDeps deps, ExplainRequest 
   Inquiry inquiry(deps, std::move(request));
   Explanation& found = inquiry.found();
   found.fetches_on_miss = deps.config.mirror.on_miss != "not_found";
+  found.trust = trust_of(deps.config.mirror, deps.config.transfer.early_bytes == "own");
   // Before the inquiry, whose own requests may fail too.
   const FailureTable& failures = deps.content.activity().failures();
   if (const auto* digest = std::get_if<Digest>(&subject)) {

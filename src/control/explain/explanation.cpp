@@ -1,4 +1,4 @@
-// The forecast tests its conditions in the order in which the mirrors and the BlobStore meet them.
+// The forecast tests what the mirrors decide before a read, and then puts its plan into words.
 #include "control/explain/explanation.hpp"
 #include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
@@ -86,6 +86,13 @@ RequestForecast direct_request(const Explanation& explanation, const UpstreamObs
               ", without caching or sharing it, because " + cause.text};
 }
 
+RequestForecast request_past_cluster(const Explanation& explanation, const ReadStep& step,
+                                     std::string text) {
+  const UpstreamObstacle cause{std::string(code_of(step.reason)), std::move(text)};
+  return step.source == ReadSource::none ? refused_request(explanation, cause)
+                                         : direct_request(explanation, cause);
+}
+
 std::optional<UpstreamObstacle> node_obstacle(const Explanation& explanation) {
   if (explanation.is_draining &&
       (is_from_registry(explanation) || explanation.kind == ExplainedKind::url))
@@ -96,7 +103,7 @@ std::optional<UpstreamObstacle> node_obstacle(const Explanation& explanation) {
 }
 
 /// For content of which some part is not known to be in the cluster.
-RequestForecast missing_request(const Explanation& explanation) {
+RequestForecast missing_request(const Explanation& explanation, const ReadStep& first) {
   if (explanation.upstream.empty()) {
     return refused_request(
         explanation,
@@ -110,11 +117,9 @@ RequestForecast missing_request(const Explanation& explanation) {
             "are more, which would come from " +
                 explanation.upstream};
   }
-  if (!explanation.fetches_on_miss) {
-    const UpstreamObstacle cause{"on_miss",
-                                 "the cluster lacks some of it and mirror.on_miss is not_found"};
-    return is_from_registry(explanation) ? refused_request(explanation, cause)
-                                         : direct_request(explanation, cause);
+  if (first.reason == ReadReason::on_miss) {
+    return request_past_cluster(explanation, first,
+                                "the cluster lacks some of it and mirror.on_miss is not_found");
   }
   if (explanation.fetch_obstacle) return refused_request(explanation, *explanation.fetch_obstacle);
   const std::string peers = source_peer_names(explanation);
@@ -151,6 +156,29 @@ void add_sizes(ExplainJson& out, const Explanation& explanation) {
 
 }  // namespace
 
+ReadSteps plan_of(const Explanation& explanation) {
+  const auto& parts = explanation.parts;
+  ReadRequest request;
+  if (is_from_registry(explanation)) request.client = content::ReadClient::falls_back;
+  if (explanation.upstream.empty()) request.subject = ReadRequest::Subject::piece;
+  ReadFacts facts{.trust = explanation.trust,
+                  .is_shareable = explanation.is_shared,
+                  .is_paused = explanation.is_paused,
+                  .fetches_on_miss = explanation.fetches_on_miss,
+                  .is_disk_writable = explanation.disk_state == "healthy"};
+  const auto has_peers = [](const ExplainedPart& part) { return !part.peers.empty(); };
+  if (explanation.has_all_parts && std::ranges::none_of(parts, is_nowhere)) {
+    if (std::ranges::all_of(parts, &ExplainedPart::is_here)) facts.copy = ReadFacts::Copy::here;
+    if (std::ranges::any_of(parts, has_peers)) facts.holders = ReadFacts::Holders::some;
+  }
+  if (explanation.upstream.empty() ||
+      (explanation.fetch_obstacle && explanation.fetch_obstacle->is_certain))
+    facts.origin = ReadFacts::Origin::failing;
+  ReadSteps steps = plan_read(request, facts);
+  if (explanation.upstream.empty() && steps.back().source == ReadSource::origin) steps.pop_back();
+  return steps;
+}
+
 RequestForecast forecast_request(const Explanation& explanation) {
   const auto& parts = explanation.parts;
   const bool is_all_here =
@@ -165,14 +193,17 @@ RequestForecast forecast_request(const Explanation& explanation) {
   if (!explanation.is_shared) {
     return direct_request(explanation, {"not_shared", "this content is not shared; see the note"});
   }
-  if (is_all_here) return {"local", "cached", "is served from this node's cache"};
-  if (explanation.is_paused && !explanation.upstream.empty()) {
-    const UpstreamObstacle cause{"paused", "this node is paused; `waggle resume` ends the pause"};
-    const bool is_refused = !explanation.fetches_on_miss && is_from_registry(explanation);
-    return is_refused ? refused_request(explanation, cause) : direct_request(explanation, cause);
+  Explanation reachable = explanation;  // an obstacle has better words than the plan's
+  reachable.fetch_obstacle.reset();
+  const ReadStep first = plan_of(reachable).front();
+  if (first.source == ReadSource::cache)
+    return {"local", "cached", "is served from this node's cache"};
+  if (first.reason == ReadReason::paused) {
+    return request_past_cluster(explanation, first,
+                                "this node is paused; `waggle resume` ends the pause");
   }
   if (!explanation.has_all_parts || std::ranges::any_of(parts, is_nowhere))
-    return missing_request(explanation);
+    return missing_request(explanation, first);
   return {"peers", "held_by_peers",
           "fetches what this node lacks from " + source_peer_names(explanation)};
 }
@@ -203,6 +234,13 @@ std::string explanation_json(const Explanation& explanation) {
   out["request"] = {{"action", request.action},
                     {"reason", request.reason},
                     {"message", "a request " + request.message}};
+  out["plan"] = ExplainJson::array();
+  for (const ReadStep& step : explanation.lookup_obstacle ? ReadSteps() : plan_of(explanation)) {
+    out["plan"].push_back({{"source", code_of(step.source)},
+                           {"reason", code_of(step.reason)},
+                           {"proof", code_of(step.proof)},
+                           {"message", words_for(step)}});
+  }
   out["notes"] = explanation.notes;
   out["last_problem"] = nullptr;
   if (const auto& problem = explanation.last_problem) {

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "base/ids.hpp"
+#include "node/blobs/read_planner.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -61,6 +62,7 @@ struct Explanation {
   bool is_paused = false;
   std::string disk_state = "healthy";
   bool fetches_on_miss = true;  ///< false: mirror.on_miss: not_found applies
+  ReadFacts::Trust trust = ReadFacts::Trust::all;
   bool is_shared = true;        ///< false: such content is always passed through
   /// The server of the content; empty for a local bucket.
   std::string upstream{};
@@ -80,6 +82,8 @@ struct RequestForecast {
   std::string message;
 };
 
+/// How the part that is hardest to get would be read.
+[[nodiscard]] ReadSteps plan_of(const Explanation& explanation);
 [[nodiscard]] RequestForecast forecast_request(const Explanation& explanation);
 [[nodiscard]] std::string explanation_json(const Explanation& explanation);
 

@@ -102,6 +102,10 @@ struct UpstreamTarget {
   /// that takes the server long, such as a copy. Without `url`, DNS may take as long, and a host
   /// that lately timed out gets a full attempt to connect.
   Duration silence_max{};
+  /// For a GET or HEAD whose client has no fallback. A response may take
+  /// limits::upstream_head_patience times the idle timeout; further requests race a late one, in
+  /// case its connection is dead. A body may trickle if the server's others do too.
+  bool is_patient = false;
   /// Retry-After neither holds this request back nor pauses others: the caller's client retries.
   bool ignores_pauses = false;
   /// The content never changes, so this range may go straight to where the same request was lately

@@ -6,6 +6,7 @@
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "http/auth/login_sequence_driver.hpp"
+#include "http/client/patient_request_driver.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/client/upstream_channel_driver.hpp"
 
@@ -143,7 +144,8 @@ class RunningRequest {
     self->channel_.allow_silence(self->target_.silence_max);
     const bool is_first = !std::exchange(self->has_read_, true);
     const bool may_trickle = is_first || self->target_.silence_max > Duration::zero();
-    if (read && *read > 0 && !may_trickle && self->rate_.too_slow(now - asked, *read)) {
+    if (read && *read > 0 && !may_trickle && self->rate_.too_slow(now - asked, *read) &&
+        !self->accepts_trickle(now)) {
       self->channel_.cancel();
       read = MirrorError::timeout;
     }
@@ -166,6 +168,19 @@ class RunningRequest {
   [[nodiscard]] const std::string& blocked_at() const { return blocked_at_; }
 
  private:
+  bool accepts_trickle(TimePoint now) {
+    if (!target_.is_patient || !services_.slow_servers->note_trickle(now, url_.origin.to_string()))
+      return false;
+    target_.silence_max = patience(limits::upstream_body_patience);
+    channel_.allow_silence(target_.silence_max);
+    return true;
+  }
+
+  [[nodiscard]] Duration patience(int factor) const {
+    const Duration idle_timeout = route_.rules->config.idle_timeout;
+    return std::max(target_.silence_max, target_.is_patient ? factor * idle_timeout : idle_timeout);
+  }
+
   /// Whether the node logs in itself. Otherwise only the caller's Authorization is sent, as it is.
   [[nodiscard]] bool logs_in() const {
     return target_.url.empty() && !target_.as_client &&
@@ -182,6 +197,7 @@ class RunningRequest {
     const auto routed = target_.url.empty() ? route_to_registry() : route_to_url();
     if (!routed) return routed;
     redirects_ = 0;
+    referer_.clear();
     logged_in_ = false;
     arrive(true);
     sends_callers_ = !logs_in();
@@ -216,6 +232,18 @@ class RunningRequest {
     return boost::system::in_place_value;
   }
 
+  /// Registries' clients are written in Go, which names the redirecting URL, and some storage
+  /// demands that. The query is left out, because it may hold a signature.
+  void move_to(Url next) {
+    const bool is_named = target_.url.empty() && (next.origin.tls || !url_.origin.tls);
+    referer_.clear();
+    if (is_named) {
+      referer_.append(url_.origin.tls ? "https://" : "http://").append(url_.origin.host_header());
+      referer_.append(path_of(url_.target));
+    }
+    url_ = std::move(next);
+  }
+
   /// Goes to where this request was lately redirected, as follow() would.
   void skip_known_redirect() {
     if (!target_.reuses_redirect || !target_.range) return;
@@ -228,7 +256,7 @@ class RunningRequest {
     auto known = services_.redirects->find(steady_now(), redirect_key_);
     if (!known) return;
     const bool leaves_origin = known->url.origin != url_.origin;
-    url_ = std::move(known->url);
+    move_to(std::move(known->url));
     logged_in_ = known->logged_in;
     redirects_ = 1;
     at_known_redirect_ = true;
@@ -277,12 +305,14 @@ class RunningRequest {
     std::string headers;
     if (!target_.accept.empty()) headers += "Accept: " + target_.accept + "\r\n";
     if (target_.range) headers += "Range: " + target_.range->to_string() + "\r\n";
+    if (!referer_.empty()) headers += "Referer: " + referer_ + "\r\n";
     if (!authorization().empty()) headers += "Authorization: " + authorization() + "\r\n";
     for (const auto& [name, value] : target_.headers) headers += name + ": " + value + "\r\n";
     UpstreamMessage result{method_, url_, std::move(headers), target_.body};
     if (target_.is_raw && target_.body_source)
       result.streamed = {target_.body_source, target_.body_size};
-    result.silence_max = target_.silence_max;
+    result.silence_max =
+        target_.is_patient ? patience(limits::upstream_head_patience) : target_.silence_max;
     if (is_header_value(target_.user_agent)) result.user_agent = target_.user_agent;
     return result;
   }
@@ -347,7 +377,7 @@ class RunningRequest {
     if (!next) return MirrorError::protocol;
     ++services_.pool->stats.redirects;
     const bool leaves_origin = next->origin != url_.origin;
-    url_ = *std::move(next);
+    move_to(*std::move(next));
     if (!leaves_origin) return NextStep::send_again;
     if (logins_) note_accepted(false);
     arrive(url_.origin == route_.endpoint.origin || is_behind_gateway());
@@ -411,9 +441,9 @@ class RunningRequest {
       services_.pauses->spent.pause(steady_now(), route_.registry, limits::upstream_pause_max);
     // A whole body cannot be resumed, so its pauses are waited out. So is a pause before a body's
     // first byte, which is where a resumed request meets the last one's pause again.
-    const Duration patience = std::max(target_.silence_max, route_.rules->config.idle_timeout);
-    if (target_.range && head.status == 200) target_.silence_max = patience;
-    if (head.status < 300) channel_.allow_silence(patience);
+    const Duration silence_max = patience(limits::upstream_body_patience);
+    if (target_.range && head.status == 200) target_.silence_max = silence_max;
+    channel_.allow_silence(head.status < 300 ? silence_max : target_.silence_max);
     return head;
   }
 
@@ -505,6 +535,7 @@ class RunningRequest {
   asio::steady_timer delay_;
   UpstreamRoute route_;
   Url url_;
+  std::string referer_;
   std::optional<LoginSequence> logins_;  ///< at the current origin, if logs_in()
   bool at_registry_ = true;              ///< the current origin may get the registry's credentials
   bool sends_callers_ = false;           ///< without logins_: the caller's Authorization is sent
@@ -557,8 +588,20 @@ Result<UpstreamRoute> UpstreamServices::route(const std::string& registry,
 
 std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services,
                                                        std::string method, UpstreamTarget target) {
-  return std::make_unique<RequestHandle>(
-      std::make_shared<RunningRequest>(std::move(services), std::move(method), std::move(target)));
+  if (!target.is_patient) {
+    return std::make_unique<RequestHandle>(std::make_shared<RunningRequest>(
+        std::move(services), std::move(method), std::move(target)));
+  }
+  const std::size_t path_at = target.url.find('/', std::string_view("https://").size());
+  PatientRequestPlan plan{services.pool->executor, nullptr, services.slow_servers,
+                          target.registry + target.url.substr(0, path_at),
+                          services.rules->config.idle_timeout};
+  plan.make = [services = std::move(services), method = std::move(method),
+               target = std::move(target)] {
+    return std::make_unique<RequestHandle>(
+        std::make_shared<RunningRequest>(services, method, target));
+  };
+  return make_patient_request(std::move(plan));
 }
 
 }  // namespace waggle::mirror

@@ -123,6 +123,11 @@ void Admission::note_sending(ClientId id) {
   start_waiting();
 }
 
+void Admission::park(ClientId id) {
+  requests_.park(id);
+  start_waiting();
+}
+
 void Admission::remove_request(ClientId id) {
   requests_.remove(id);
   start_waiting();

@@ -51,6 +51,7 @@ class Admission {
   /// Ends the request's wait_for_turn(), if it has one.
   void cancel_wait(ClientId id);
   void note_sending(ClientId id);
+  void park(ClientId id);
   void remove_request(ClientId id);
 
   /// The texts of the 503 responses.

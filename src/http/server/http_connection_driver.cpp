@@ -294,6 +294,10 @@ void HttpConnection::note_sending() {
   if (has_turn_) shared_->admission->note_sending(ticket_.id);
 }
 
+void HttpConnection::park() {
+  if (has_turn_) shared_->admission->park(ticket_.id);
+}
+
 asio::awaitable<void> HttpConnection::run_handler() {
   HttpExchange exchange(*this);
   bool failed = false;

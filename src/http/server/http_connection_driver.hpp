@@ -69,6 +69,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   boost::asio::awaitable<Result<void>> respond(HttpResponseHead head, std::string body);
   /// The response is under way, so another request may start.
   void note_sending();
+  void park();
 
   Socket socket;
   HttpRequest request;

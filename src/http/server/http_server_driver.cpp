@@ -151,6 +151,7 @@ asio::awaitable<Result<void>> HttpExchange::respond(HttpResponseHead head, std::
 bool HttpExchange::repeats() const { return connection_.repeats; }
 void HttpExchange::offer(FileOffer offer) { connection_.offer = std::move(offer); }
 void HttpExchange::cut() { connection_.cut = true; }
+void HttpExchange::park() { connection_.park(); }
 void HttpExchange::disconnect() { connection_.close(); }
 void HttpExchange::cut_without_reset() { connection_.client_checks_length = true; }
 void HttpExchange::on_client_gone(std::function<void()> callback) {

@@ -108,6 +108,8 @@ class HttpExchange {
   /// Resets the connection when the handler returns: the only way to say that a begun body cannot
   /// be completed.
   void cut();
+  /// See RequestQueue::park().
+  void park();
   /// Closes the connection now, which also ends a write that waits for the client.
   void disconnect();
   /// For a client that checks the length of a body, and may resume it only after a normal close. A

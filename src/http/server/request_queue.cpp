@@ -29,7 +29,17 @@ void RequestQueue::note_sending(ClientId id) {
   WAGGLE_ASSERT(found != entries_.end() && found->second.state != State::waiting);
   Entry& entry = found->second;
   if (entry.state == State::unanswered) note_answered(entry.port);
+  if (entry.state == State::parked) quota_.take(entry.port, 1);
   entry.state = State::sending;
+}
+
+void RequestQueue::park(ClientId id) {
+  Entry& entry = entries_.at(id);
+  WAGGLE_ASSERT(entry.state != State::waiting);
+  if (entry.state != State::unanswered) return;
+  note_answered(entry.port);
+  quota_.give_back(entry.port, 1);
+  entry.state = State::parked;
 }
 
 void RequestQueue::remove(ClientId id) {
@@ -38,7 +48,7 @@ void RequestQueue::remove(ClientId id) {
   const Entry& entry = found->second;
   if (entry.state == State::waiting) {
     lines_.at(index_of(entry.port)).waiting.erase(entry.place);
-  } else {
+  } else if (entry.state != State::parked) {
     if (entry.state == State::unanswered) note_answered(entry.port);
     quota_.give_back(entry.port, 1);
   }

@@ -40,6 +40,9 @@ class RequestQueue {
   [[nodiscard]] Verdict add(TimePoint now, ClientId id, Port port);
   /// The request's response is under way. May be repeated. @pre it runs
   void note_sending(ClientId id);
+  /// The request waits for work that another one has begun, and holds nothing meanwhile. It counts
+  /// against no limit until it sends. Does nothing if it sends already. @pre it runs
+  void park(ClientId id);
   /// The request has ended or given up. @pre `id` is in the queue
   void remove(ClientId id);
   /// Due every `slow_after` while requests wait, and before one is refused at its deadline.
@@ -53,7 +56,7 @@ class RequestQueue {
   [[nodiscard]] std::size_t waiting_count() const;
 
  private:
-  enum class State : std::uint8_t { waiting, unanswered, sending };
+  enum class State : std::uint8_t { waiting, unanswered, parked, sending };
   struct Entry {
     Port port{};
     State state = State::waiting;

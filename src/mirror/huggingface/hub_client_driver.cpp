@@ -99,6 +99,7 @@ HubClient::HubClient(HubEndpoint& endpoint, content::SharedLookups& shared,
       settings_(std::move(settings)),
       lookups_(endpoint, shared, store, settings_.revalidate),
       listings_(endpoint.url(), shared, store),
+      calls_(endpoint.url(), shared, store),
       listed_hashes_(std::bind_front(&HubClient::document, this)) {}
 
 asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller caller,
@@ -247,6 +248,7 @@ HubQuestion HubClient::git_question(const HubRoute& file, const HubCaller& calle
   question.scope = question.quota = caller.scope();
   question.valid_for = token_valid_for;
   question.owner = owner_of(file, caller);
+  question.pause_max = caller.pause_max;
   question.is_for_all_scopes = true;
   question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
                     described, on_described = std::move(on_described)] {
@@ -315,6 +317,7 @@ HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& ca
   question.scope = caller.scope();
   question.quota = caller.quota_of(route.target());
   question.name = name_of(route, question.scope);
+  question.pause_max = caller.pause_max;
   question.valid_for = is_commit(route.revision) ? token_valid_for : settings_.revalidate;
   return question;
 }
@@ -399,6 +402,16 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     if (!pinned) co_return MirrorError::not_found;
     co_return *pinned;
   }
+  // Only the Hub's approval of a file ends a refusal, and no kept answer is one.
+  if (route.kind == HubRoute::Kind::file && listings_.is_refused(route, caller.scope())) {
+    question.is_forced = true;
+    auto own = co_await ask_hub(route, caller, question, patience, false);
+    if (is_final_answer(own)) co_return own;
+    const auto refusal = last_known(route, caller);
+    if (refusal) co_return HubAnswer{*refusal, nullptr, content::Source::local, true};
+    if (!caller.keeps_public_access) co_return own;
+    question.is_forced = false;
+  }
   const auto exact = question.is_forced ? std::nullopt : kept(question.name);
   if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients &&
       !is_doubted(route)) {
@@ -482,15 +495,40 @@ std::optional<Duration> HubClient::wait_before_listing(const HubRoute& route,
   return listings_.take_wait(steady_now(), lookups_.answered_at(), lookups_.answer_time());
 }
 
+std::optional<Duration> HubClient::wait_before_kept_call(const HubRoute& route,
+                                                         const HubCaller& caller,
+                                                         const std::string& target) {
+  if (!calls_.find(target, caller) || listings_.is_refused(route, caller.scope()))
+    return std::nullopt;
+  // The answer may be outdated, so a Hub that is merely slow is waited for.
+  return lookups_.is_hub_failing() ? std::chrono::seconds(1) : StoredListings::hub_wait_max;
+}
+
+asio::awaitable<std::optional<HubAnswer>> HubClient::from_kept_call(HubRoute route,
+                                                                    HubCaller caller,
+                                                                    std::string target) {
+  const auto name = calls_.find(target, caller);
+  if (!name || listings_.is_refused(route, caller.scope())) co_return std::nullopt;
+  const auto blob = co_await read_small_blob(&store_, owner_of(route, caller), *name, false);
+  if (!blob) co_return std::nullopt;
+  const HubDocument document{*blob->bytes, {}};
+  HubAnswer answer = answer_with_body(document.to_blob(), "");
+  answer.source = blob->source;
+  answer.is_last_known = true;
+  co_return answer;
+}
+
 void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRoute& route,
                              const HubCaller& caller, std::optional<unsigned> status) {
   if (status) {
     HubRecord record;
     record.status = *status;
     lookups_.note_answered();
+    if (route.kind == HubRoute::Kind::other) return;
     return listings_.note_answer(route, caller, record, false);
   }
   listings_.note_failure(steady_now());
+  if (route.kind == HubRoute::Kind::other) return lookups_.note_failure();
   // The call was canceled, so only another request can tell when the Hub is back.
   const HubRoute info{HubRoute::Kind::info, route.type, route.repository, "main", {}, {}};
   spawn(executor, probe_hub(&lookups_, document_question(info, caller)));

@@ -8,6 +8,7 @@
 #include "mirror/huggingface/hub_lookups_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/listed_hashes_driver.hpp"
+#include "mirror/huggingface/offline/kept_calls_driver.hpp"
 #include "mirror/huggingface/offline/stored_listings_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -87,6 +88,10 @@ class HubClient {
   /// may be zero. nullopt if no listing is stored.
   [[nodiscard]] std::optional<Duration> wait_before_listing(const HubRoute& route,
                                                             const HubCaller& caller);
+  /// The same for from_kept_call().
+  [[nodiscard]] std::optional<Duration> wait_before_kept_call(const HubRoute& route,
+                                                              const HubCaller& caller,
+                                                              const std::string& target);
   /// The outcome of such a call. @param status  nullopt: the Hub has failed, or was too late
   void note_proxied(const boost::asio::any_io_executor& executor, const HubRoute& route,
                     const HubCaller& caller, std::optional<unsigned> status);
@@ -94,6 +99,11 @@ class HubClient {
   [[nodiscard]] boost::asio::awaitable<std::optional<HubAnswer>> from_listing(HubRoute route,
                                                                               HubCaller caller,
                                                                               std::string body);
+  /// The same from the Hub's last answer to a GET of this target.
+  [[nodiscard]] boost::asio::awaitable<std::optional<HubAnswer>> from_kept_call(HubRoute route,
+                                                                                HubCaller caller,
+                                                                                std::string target);
+  [[nodiscard]] KeptCalls& calls() { return calls_; }
   [[nodiscard]] StoredListings& listings() { return listings_; }
   /// For the repository's small blobs.
   [[nodiscard]] BlobOwner owner_of(const HubRoute& route, const HubCaller& caller) const;
@@ -166,6 +176,7 @@ class HubClient {
   Settings settings_;
   HubLookups lookups_;
   StoredListings listings_;
+  KeptCalls calls_;
   ListedHashes listed_hashes_;
   /// An ETag has looked like a sha1 and was none, so listings count for more than ETags.
   bool has_opaque_tags_ = false;

@@ -108,8 +108,7 @@ asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::s
   for (std::size_t redirects = 0; redirects <= limits::upstream_redirects_max; ++redirects) {
     UpstreamTarget raw;
     raw.url = url->to_string();
-    raw.is_raw = raw.ignores_pauses = true;
-    // Later callers join a running lookup, so a dead connection must not hold it for long.
+    raw.is_raw = raw.ignores_pauses = raw.is_patient = true;
     if (target.starts_with("/api/")) raw.silence_max = std::chrono::minutes(1);
     if (url->origin == hub) raw.authorization = caller.authorization;
     auto request = upstream_.request(method, std::move(raw));
@@ -118,6 +117,7 @@ asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::s
     if (!head) co_return head.error();
     if (head->status == 408 || head->status >= 500) co_return MirrorError::unavailable;
     if (head->status == 429) pause(caller.quota_of(target), head->retry_after);
+    if (head->status < 400) end_long_pause(caller.quota_of(target));
     file.add(*head);
     if (!is_redirect(head->status) || (method == "HEAD" && file.is_complete()))
       co_return HubResponse{file.record(), *std::move(head), std::move(request),
@@ -133,15 +133,31 @@ asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::s
 void HubEndpoint::pause(const std::string& scope, std::optional<Duration> retry_after) {
   constexpr Duration shortest = std::chrono::milliseconds(500);
   const Duration length =
-      std::clamp<Duration>(retry_after.value_or(shortest), shortest, limits::upstream_pause_max);
-  if (length < pause_left(scope) + shortest) return;
+      std::clamp<Duration>(retry_after.value_or(shortest), shortest, std::chrono::hours(1));
+  if (length >= hold_left(scope) + shortest) keep_pause(scope, length);
+}
+
+void HubEndpoint::end_long_pause(const std::string& scope) {
+  const Pause pause = pause_of(scope);
+  if (pause.left > Duration::zero() && hold_left(scope) == Duration::zero()) keep_pause(scope, {});
+}
+
+void HubEndpoint::keep_pause(const std::string& scope, Duration length) {
   const auto ms = static_cast<std::uint64_t>(length / std::chrono::milliseconds(1));
   lookups_.keep("hf-pause:" + url_ + " " + scope,
                 {Digest(), ms, std::to_string(unix_now_ms() + ms)},
                 content::SharedLookups::Reach::cluster);
 }
 
-Duration HubEndpoint::pause_left(const std::string& scope) const {
+Duration HubEndpoint::pause_left(const std::string& scope) const { return pause_of(scope).left; }
+
+Duration HubEndpoint::hold_left(const std::string& scope) const {
+  const auto [length, left] = pause_of(scope);
+  if (length <= hub_pause_wait_max) return left;
+  return std::max(Duration::zero(), left - length + std::chrono::seconds(1));
+}
+
+HubEndpoint::Pause HubEndpoint::pause_of(const std::string& scope) const {
   const auto pause = lookups_.last("hf-pause:" + url_ + " " + scope);
   const std::uint64_t now = unix_now_ms();
   unsigned long long end = 0;
@@ -149,7 +165,7 @@ Duration HubEndpoint::pause_left(const std::string& scope) const {
   // An end far beyond the pause's length comes from a clock that is ahead.
   constexpr std::uint64_t skew_ms_max = 2000;
   if (end - now > pause->size + skew_ms_max) return {};
-  return std::chrono::milliseconds(end - now);
+  return {std::chrono::milliseconds(pause->size), std::chrono::milliseconds(end - now)};
 }
 
 }  // namespace waggle::mirror

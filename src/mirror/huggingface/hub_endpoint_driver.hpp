@@ -17,6 +17,9 @@ namespace waggle::mirror {
 /// Clients do not time API calls out, and a large listing or commit takes long.
 inline constexpr Duration hub_api_silence_max = std::chrono::minutes(5);
 
+/// A client without a time limit waits out a pause of this length. A longer one is passed on.
+inline constexpr Duration hub_pause_wait_max = std::chrono::seconds(70);
+
 /// Who asks the Hub.
 struct HubCaller {
   std::string authorization;  ///< the header's value; empty: nobody
@@ -26,6 +29,8 @@ struct HubCaller {
   bool is_offline = false;
   /// An operator may use the listing of a repository that was public, though the Hub has closed it.
   bool keeps_public_access = false;
+  /// A longer pause of the Hub is passed on, even if the caller would wait as long for an answer.
+  Duration pause_max = Duration::max();
   /// It asks only about files at or below this path, so a listing of just those may answer it.
   std::string folder{};
 
@@ -71,8 +76,21 @@ class HubEndpoint {
   void pause(const std::string& scope, std::optional<Duration> retry_after);
   /// What is left of the scope's pause, which any node may have begun; zero if there is none.
   [[nodiscard]] Duration pause_left(const std::string& scope) const;
+  /// For how long no request may be sent. No client waits out a long pause, so that one holds
+  /// requests back only for a second, and the Hub may then say otherwise.
+  [[nodiscard]] Duration hold_left(const std::string& scope) const;
+  /// The Hub has served a request of this scope.
+  void end_long_pause(const std::string& scope);
 
  private:
+  struct Pause {
+    Duration length{};
+    Duration left{};
+  };
+
+  [[nodiscard]] Pause pause_of(const std::string& scope) const;
+  void keep_pause(const std::string& scope, Duration length);
+
   std::string url_;
   UpstreamDriver& upstream_;
   content::SharedLookups& lookups_;

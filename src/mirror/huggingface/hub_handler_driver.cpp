@@ -20,10 +20,13 @@ namespace {
 
 namespace asio = boost::asio;
 
-/// huggingface_hub waits 10 s for a HEAD, and then uses its own cache or asks again.
-constexpr Duration hub_head_patience = std::chrono::seconds(9);
+/// huggingface_hub usually waits 10 s for a HEAD, so it is told of a longer pause.
+constexpr Duration head_pause_max = std::chrono::seconds(9);
 /// How much of that a new download may wait for an earlier one with wrong bytes to give up.
 constexpr Duration restart_patience = std::chrono::seconds(8);
+/// The parallel ranges of a new download arrive in any order.
+constexpr Duration range_order_wait = std::chrono::milliseconds(500);
+constexpr const char* new_download_mark = "waggle-download=new";
 /// A range up to this size is fetched before the rest of its file.
 constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
 /// The cache makes room for all of a file, so a scan of larger files' footers would empty it.
@@ -119,8 +122,8 @@ class HubExchange final : private HubReply {
 
   asio::awaitable<void> serve_file() {
     const HttpRequest& request = exchange_.request();
-    const auto described = co_await hub_.describe(
-        route_, caller_, request.is_head() ? hub_head_patience : hub_patience);
+    if (request.is_head()) caller_.pause_max = head_pause_max;
+    const auto described = co_await hub_.describe(route_, caller_, hub_patience);
     if (!described || described->record.status != 200)
       co_return co_await pass_on_refusal(described);
     file_ = described->record;
@@ -142,7 +145,7 @@ class HubExchange final : private HubReply {
         request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
       co_return begin_without_body(304, file_.size);
     if (request.is_head()) {
-      if (has_wrong_ranges()) co_await begin_again();
+      if (has_wrong_ranges()) unproven_.note_head(download_key());
       const bool hides_size = size_rule == HubSizeRule::hidden;
       co_return begin_without_body(200, hides_size ? std::nullopt : std::optional(file_.size));
     }
@@ -157,8 +160,11 @@ class HubExchange final : private HubReply {
     const bool is_refused = co_await refuses_range(range);
     if (is_refused) co_return;
     // No conditional operator in a co_await expression: GCC 12 miscompiles it.
-    if (file_.digest || is_streamed) co_return co_await send_lfs_file(spec, range);
-    co_await send_git_file(range);
+    if (!file_.digest && !is_streamed) co_return co_await send_git_file(range);
+    co_await send_lfs_file(spec, range);
+    reader_ = nullptr;
+    if (is_admitted_ && range && (served_.cut || served_.status != 206))
+      unproven_.note_cut(download_key(), *range);
   }
 
   /// Sets `xet_link_` if the client should use xet for the file.
@@ -198,47 +204,57 @@ class HubExchange final : private HubReply {
     return file_.digest && store_.is_tainted(hub_.lfs_file(route_, caller_, file_));
   }
   [[nodiscard]] bool has_wrong_ranges() const {
-    return !unproven_.is_empty() && unproven_.has(download_key()) && is_tainted();
+    return !unproven_.is_empty() && !is_of_new_download() &&
+           unproven_.has(steady_now(), download_key()) && is_tainted();
+  }
+  /// A tainted file leaves only after its proof, so a download with this URL has no wrong bytes.
+  /// `waggle get` verifies the file itself.
+  [[nodiscard]] bool is_of_new_download() const {
+    return target_.ends_with(new_download_mark) || is_waggle();
   }
 
-  asio::awaitable<void> begin_again() {
+  asio::awaitable<void> await_quiet() {
     for (Duration left = restart_patience; left > Duration::zero();) {
       const Duration wait = std::min(left, unproven_.time_to_quiet(steady_now(), download_key()));
       if (wait == Duration::zero()) break;
       co_await sleep_for(wait);
       left -= wait;
     }
-    unproven_.restart(download_key());
   }
 
   /// Refuses a range that may complete a file of which the client has wrong bytes.
   asio::awaitable<bool> refuses_range(std::optional<ByteRange> range) {
-    using Verdict = UnprovenRanges::Verdict;
-    if (!has_wrong_ranges()) co_return false;
-    const Verdict verdict = range && range->size() < file_.size
-                                ? unproven_.judge(steady_now(), download_key(), range->first,
-                                                  range->last + 1 == file_.size)
-                                : Verdict::begins_again;
-    if (verdict == Verdict::begins_again) co_await begin_again();
-    if (verdict != Verdict::refuse) co_return false;
-    co_await refuse(502, {},
-                    "waggle: earlier ranges of this file had wrong bytes; delete the "
-                    "partial file, and download it again");
-    co_return true;
+    if (is_admitted_ || !range || range->size() == file_.size) co_return false;
+    for (const TimePoint end = steady_now() + range_order_wait; has_wrong_ranges();) {
+      is_admitted_ = unproven_.admits(steady_now(), download_key(), *range, file_.size);
+      if (is_admitted_) break;
+      if (steady_now() >= end) {
+        co_await refuse(502, {},
+                        "waggle: earlier ranges of this file had wrong bytes; delete the "
+                        "partial file, and download it again");
+        co_return true;
+      }
+      co_await sleep_for(std::chrono::milliseconds(10));
+    }
+    co_return false;
   }
 
   asio::awaitable<void> send_checked(content::BlobReader* reader, std::optional<ByteRange> range) {
     // The file may have turned out wrong while the reader was opened.
     const bool is_refused = co_await refuses_range(range);
     if (is_refused) co_return;
-    const bool is_part = range && range->size() < file_.size;
+    const auto part = range && range->size() < file_.size ? range : std::nullopt;
     const auto known = file_.digest ? store_.known(*file_.digest) : std::nullopt;
     const bool is_unproven =
         file_.digest && (!known || known->source != content::Source::local) && !is_tainted();
-    const auto first = is_part ? std::optional(range->first) : std::nullopt;
-    if (is_unproven) unproven_.begin(steady_now(), download_key(), first);
+    const bool may_split = exchange_.request().header("User-Agent").starts_with("aria2");
+    if (!part && may_split && has_wrong_ranges()) co_await await_quiet();
+    const bool is_new_whole = !part && may_split && has_wrong_ranges();
+    if (is_new_whole) unproven_.begin_whole(download_key());
+    if (is_unproven) unproven_.begin(steady_now(), download_key(), part);
     co_await send_blob(reader, file_.size, range);
-    if (is_unproven) unproven_.end(steady_now(), download_key(), first, served_.cut);
+    if (is_unproven) unproven_.end(steady_now(), download_key(), part, served_.cut);
+    if (is_new_whole) unproven_.end_whole(download_key(), served_.cut);
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {
@@ -262,8 +278,9 @@ class HubExchange final : private HubReply {
         return steady_now() >= restart_->stall_from.value_or(TimePoint::max());
       };
     }
-    for (;;) {
+    for (const TimePoint waited_out_by = steady_now() + caller_.pause_max;;) {
       const auto reader = open_lfs_file(spec, range);
+      reader_ = reader.get();
       const auto info = co_await open_reader(reader.get());
       if (range && !range_to_serve()) {  // the blob became tainted during the wait
         spec.reset();
@@ -277,7 +294,7 @@ class HubExchange final : private HubReply {
       const Duration pause = hub_.endpoint().pause_left(caller_.scope());
       const auto error = info ? make_error_code(MirrorError::rejected) : info.error();
       if (info || pause == Duration::zero() || exchange_.client_gone() ||
-          std::chrono::steady_clock::now() + pause >= first_byte_deadline())
+          steady_now() + pause >= waited_out_by)
         co_return co_await fail(error);
       co_await sleep_for(pause);
     }
@@ -288,12 +305,14 @@ class HubExchange final : private HubReply {
     if (!file_.digest) return unhashed_.read(route_, caller_, file_, range);
     content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
     const bool is_slice = range && !ReadRuns::is_nearly_all(range->size(), file_.size);
-    blob.policy.follow_range(spec, is_slice ? limits::blob_bytes_max : lazy_range_bytes_max);
-    const bool reads_footer = blob.policy.lazy && file_.size > kept_footer_file_bytes_max &&
+    const bool is_lazy =
+        spec && spec->is_within(is_slice ? limits::blob_bytes_max : lazy_range_bytes_max);
+    if (is_lazy) blob.policy.kind = content::ReadKind::slice;
+    const bool reads_footer = is_lazy && file_.size > kept_footer_file_bytes_max &&
                               range->first >= file_.size - limits::MiB;
     // The first chunk of such a file is many times as long as its header.
     const bool reads_header =
-        blob.policy.lazy && range->last < limits::MiB / 2 &&
+        is_lazy && range->last < limits::MiB / 2 &&
         BlobLayout(std::min(file_.size, limits::blob_bytes_max)).chunk_bytes() > limits::MiB;
     if ((reads_footer || reads_header) && !store_.known(blob.digest) &&
         !store_.still_serves(blob.digest))
@@ -315,6 +334,11 @@ class HubExchange final : private HubReply {
     HttpResponseHead head{status, content_headers(), status == 304 ? 0 : size};
     head.headers.emplace_back("Accept-Ranges", "bytes");
     if (size) head.headers.emplace_back("X-Linked-Size", std::to_string(*size));
+    // huggingface_hub downloads from the Location of a HEAD.
+    if (has_wrong_ranges() && !address().is_guess) {
+      const char separator = target_.find('?') == std::string::npos ? '?' : '&';
+      head.headers.emplace_back("Location", address().url() + target_ + separator + new_download_mark);
+    }
     if (!xet_link_.empty()) {
       head.headers.emplace_back("X-Xet-Hash", file_.xet_id.value_or(""));
       head.headers.emplace_back("Link", xet_link_);
@@ -341,13 +365,12 @@ class HubExchange final : private HubReply {
     }
     if (route_.call == "paths-info")
       options.rewrite = std::bind_front(&HubExchange::note_paths, this);
-    if (route_.kind == HubRoute::Kind::read) {
-      const bool is_answered = co_await proxy_or_use_listing(options);
-      if (is_answered) co_return;
-    }
+    if (is_kept_call()) options.on_document = std::bind_front(&HubExchange::keep_call, this);
+    const bool is_answered = co_await proxy_or_stand_in(options);
+    if (is_answered) co_return;
     const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), std::move(options));
     if (!status) co_return co_await fail(status.error());
-    served_.status = *status;
+    note_proxied_status(*status);
     if (route_.kind == HubRoute::Kind::file && !exchange_.request().is_head()) {
       note_failure(content::Failure::Kind::passed_through,
                    file_.is_cacheable()
@@ -361,9 +384,31 @@ class HubExchange final : private HubReply {
     co_return json;
   }
 
-  /// @return false if nothing was sent, because no stored listing has the answer
-  asio::awaitable<bool> proxy_or_use_listing(HubProxyOptions options) {
-    options.patience = hub_.wait_before_listing(route_, caller_);
+  [[nodiscard]] bool is_kept_call() const {
+    const bool is_proxied = route_.kind == HubRoute::Kind::read || route_.kind == HubRoute::Kind::other;
+    return is_proxied && exchange_.request().method == "GET" && target_.starts_with("/api/") &&
+           !overrides_method(target_);
+  }
+
+  void keep_call(const UpstreamHead& head, std::string json) {
+    if (!KeptCalls::may_keep(head, json) || store_.paused()) return;
+    spawn(exchange_.executor(),
+          hub_.calls().keep(target_, caller_, hub_.owner_of(route_, caller_), std::move(json)));
+  }
+
+  void note_proxied_status(unsigned status) {
+    served_.status = status;
+    if (is_kept_call() && status / 100 == 4 && status != 408 && status != 429)
+      hub_.calls().forget(target_, caller_);
+  }
+
+  /// @return false if nothing was sent, because neither a stored listing nor a kept call has the
+  ///         answer
+  asio::awaitable<bool> proxy_or_stand_in(HubProxyOptions options) {
+    const bool has_repository = route_.kind == HubRoute::Kind::read;
+    if (has_repository) options.patience = hub_.wait_before_listing(route_, caller_);
+    if (!options.patience && is_kept_call())
+      options.patience = hub_.wait_before_kept_call(route_, caller_, target_);
     if (!options.patience) co_return false;
     if (*options.patience > Duration::zero()) {
       const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
@@ -371,11 +416,13 @@ class HubExchange final : private HubReply {
       hub_.note_proxied(exchange_.executor(), route_, caller_,
                         status ? std::optional(*status) : std::nullopt);
       if (status) {
-        served_.status = *status;
+        note_proxied_status(*status);
         co_return true;
       }
     }
-    const auto stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
+    std::optional<HubAnswer> stored;
+    if (has_repository) stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
+    if (!stored && is_kept_call()) stored = co_await hub_.from_kept_call(route_, caller_, target_);
     if (stored && stored->body && route_.call == "raw") {
       served_.status = 200;
       exchange_.begin({200,
@@ -410,6 +457,7 @@ class HubExchange final : private HubReply {
   UnprovenRanges& unproven_;
   std::string target_;
   std::string xet_link_;
+  bool is_admitted_ = false;  ///< by UnprovenRanges
 };
 
 }  // namespace

@@ -1,8 +1,8 @@
 // One coroutine for each open question; callers wait for it with deadlines of their own.
 #include "mirror/huggingface/hub_lookups_driver.hpp"
 
-#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
+#include "base/retries.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <boost/asio/this_coro.hpp>
@@ -44,10 +44,16 @@ struct HubLookups::Flight {
 
 asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duration patience) {
   const auto executor = co_await asio::this_coro::executor;
-  const TimePoint deadline = steady_now() + patience;
+  const TimePoint deadline = steady_now() + std::min(patience, question.pause_max);
   const std::string key = question.name + (question.is_forced ? " forced" : "");
   std::shared_ptr<Flight> flight = flights_[key];
   if (flight && flight->result) co_return *flight->result;
+  // A job may be waiting out a long pause, about which the Hub can have changed its mind.
+  const Duration pause = flight ? endpoint_.pause_left(question.quota) : Duration::zero();
+  if (steady_now() + pause > deadline && endpoint_.hold_left(question.quota) == Duration::zero()) {
+    const auto own = std::make_shared<Flight>(Flight{std::move(question), {}, {}});
+    co_return co_await fetch_with_retries(own);
+  }
   const bool is_new = !flight;
   if (is_new) flight = flights_[key] = std::make_shared<Flight>(Flight{question, {}, {}});
   CallbackGate<HubAnswer> gate(executor);
@@ -67,6 +73,8 @@ asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duratio
 bool HubLookups::is_hub_failing() const {
   return failed_at_ && steady_now() - *failed_at_ < std::chrono::seconds(30);
 }
+
+void HubLookups::note_failure() { failed_at_ = steady_now(); }
 
 void HubLookups::note_answered() {
   failed_at_.reset();
@@ -115,6 +123,7 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
     if (record->needs_message()) {
       auto own = co_await question.fetch();
       if (own && own->record.status == record->status) co_return own;
+      if (own && own->record.is_about_content()) co_return co_await adopt(flight, std::move(own));
     }
     if (record->is_about_content())
       shared_.keep(question.name, known->value, content::SharedLookups::Reach::node);
@@ -122,7 +131,13 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
     const auto source = known->is_local ? content::Source::local : content::Source::peer;
     co_return Result<HubAnswer>(HubAnswer{*record, nullptr, source});
   }
-  const auto answer = co_await fetch_with_retries(flight);
+  auto answer = co_await fetch_with_retries(flight);
+  co_return co_await adopt(std::move(flight), std::move(answer));
+}
+
+asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::adopt(std::shared_ptr<Flight> flight,
+                                                                    Result<HubAnswer> answer) {
+  const HubQuestion& question = flight->question;
   const bool is_throttled = answer && answer->record.status == 429;
   if (answer && answer->body) {
     // This node need not wait for the disk. Other nodes are told once they can read the body.
@@ -137,24 +152,27 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
 }
 
 asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_ptr<Flight> flight) {
-  Backoff backoff({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});
-  for (;;) {
-    if (endpoint_.pause_left(flight->question.quota) > Duration::zero()) {
+  // Clients and jobs repeat a call that keeps failing, and a stand-in may be waiting.
+  for (Retries retries({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});;) {
+    if (endpoint_.hold_left(flight->question.quota) > Duration::zero()) {
       HubAnswer paused;
       paused.record.status = 429;
       co_return paused;
     }
     auto answer = co_await flight->question.fetch();
     const auto error = answer ? boost::system::error_code() : answer.error();
-    const bool may_pass = error == MirrorError::unavailable || error == MirrorError::short_body ||
-                          error == MirrorError::protocol;
-    if (!may_pass || backoff.is_exhausted()) {
+    std::optional<Duration> delay;
+    if (is_passing(error) && error != MirrorError::timeout)
+      delay = retries.after(steady_now(), Setback::brief);
+    // A refusal is remembered, and its client may not have sent such a request at all.
+    if (answer && answer->record.is_refusal()) delay = retries.after(steady_now(), Setback::refusal);
+    if (!delay) {
       failed_at_ = steady_now();
       // Bytes that contradict a kept hash are an answer too: the hash must be asked for again.
       if (!error || error == MirrorError::rejected) note_answered();
       co_return answer;
     }
-    co_await sleep_for(backoff.next_delay());
+    co_await sleep_for(*delay);
   }
 }
 
@@ -163,8 +181,11 @@ void HubLookups::share(const HubQuestion& question, const Result<HubAnswer>& ans
     return shared_.finish(question.name, std::nullopt);
   const HubRecord& record = answer->record;
   content::SharedAnswer shared{record.to_name(), refusals_valid_for_};
+  // Long enough for the nodes that ask at the same time.
+  if (record.is_refusal())
+    shared.valid_for = std::min<Duration>(shared.valid_for, std::chrono::milliseconds(500));
   if (record.status == 429) {
-    shared.valid_for = endpoint_.pause_left(question.quota);
+    shared.valid_for = endpoint_.hold_left(question.quota);
   } else if (record.is_about_content() || shared_.last(question.name)) {
     // A refusal replaces what was kept, so that it also holds while the Hub is down.
     shared_.keep(question.name, shared.value, content::SharedLookups::Reach::cluster);

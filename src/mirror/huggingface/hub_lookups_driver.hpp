@@ -31,6 +31,7 @@ struct HubQuestion {
   std::string quota;                                       ///< see HubCaller::quota_of()
   Duration valid_for{};                                    ///< of an answer about content
   Duration wait_max = content::SharedLookups::usual_wait;  ///< for another node's answer
+  Duration pause_max = Duration::max();                    ///< see HubCaller
   /// The name does not hold the scope, so only a 200 is shared.
   bool is_for_all_scopes = false;
   /// Asks the Hub whatever the cluster knows.
@@ -50,7 +51,7 @@ class HubLookups {
         store_(store),
         refusals_valid_for_(refusals_valid_for) {}
 
-  /// The Hub's answer. It is a 429 if a pause outlasts `patience`; the lookup goes on after a
+  /// The Hub's answer. It is a 429 if a pause outlasts `patience` or `pause_max`; the lookup goes on after a
   /// timeout, for later callers.
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> ask(HubQuestion question,
                                                               Duration patience);
@@ -62,6 +63,7 @@ class HubLookups {
   /// How long its recent answers took, at worst.
   [[nodiscard]] Duration answer_time() const { return answer_time_; }
   void note_answered();
+  void note_failure();
 
  private:
   struct Flight;
@@ -69,6 +71,9 @@ class HubLookups {
   boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
   /// nullopt after a 429: ask again.
   boost::asio::awaitable<std::optional<Result<HubAnswer>>> attempt(std::shared_ptr<Flight> flight);
+  /// Keeps and shares what the Hub has just said. @return as attempt()
+  boost::asio::awaitable<std::optional<Result<HubAnswer>>> adopt(std::shared_ptr<Flight> flight,
+                                                                 Result<HubAnswer> answer);
   boost::asio::awaitable<Result<HubAnswer>> fetch_with_retries(std::shared_ptr<Flight> flight);
   void share(const HubQuestion& question, const Result<HubAnswer>& answer);
 

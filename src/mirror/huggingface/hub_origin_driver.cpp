@@ -30,7 +30,7 @@ class HubFileRequest final : public UpstreamRequest {
       source_->signed_url.clear();
     }
     const std::string scope = source_->caller.scope();
-    if (const Duration left = source_->endpoint.pause_left(scope); left > Duration::zero()) {
+    if (const Duration left = source_->endpoint.hold_left(scope); left > Duration::zero()) {
       UpstreamHead paused;
       paused.status = 429;
       paused.retry_after = left;
@@ -42,6 +42,7 @@ class HubFileRequest final : public UpstreamRequest {
     if (!head) co_return head;
     head->etag = hub_origin_etag;
     if (head->status == 429 && !head->redirected) source_->endpoint.pause(scope, head->retry_after);
+    if (!error_of(head)) source_->endpoint.end_long_pause(scope);
     if (!error_of(head) && head->redirected && head->authorization.empty())
       source_->signed_url = head->url;
     co_return head;
@@ -66,6 +67,7 @@ class HubFileRequest final : public UpstreamRequest {
     target.url = std::move(url);
     target.authorization = std::move(authorization);
     target.range = range_;
+    target.is_patient = true;
     request_ = get_sized(source_->endpoint.upstream(), std::move(target), size_);
     if (is_canceled_) request_->cancel();
   }
@@ -103,6 +105,7 @@ class HubOrigin final : public content::Origin {
     UpstreamTarget target;
     target.url = source_->url;
     target.authorization = source_->caller.authorization;
+    target.is_patient = true;
     return probe(source_->endpoint.upstream(), target);
   }
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(

@@ -8,6 +8,7 @@
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/hub_text.hpp"
+#include "mirror/huggingface/offline/kept_calls_driver.hpp"
 
 #include <algorithm>
 #include <array>
@@ -124,10 +125,16 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
   }
   exchange->begin(std::move(head));
   Bytes piece(64 * limits::KiB);
+  bool is_copied = options.on_document && answer->status == 200 &&
+                   answer->content_type.starts_with("application/json");
+  std::string copy;
   for (ByteView bytes = as_bytes(text);;) {
+    is_copied = is_copied && copy.size() + bytes.size() <= KeptCalls::bytes_max;
+    if (is_copied) copy += as_text(bytes);
     if (!bytes.empty() && !(co_await exchange->write(bytes))) break;
     const auto count = co_await request->read_some(piece);
     if (!count) exchange->cut();
+    if (count && *count == 0 && is_copied) options.on_document(*answer, std::move(copy));
     if (!count || *count == 0) break;
     bytes = ByteView(piece).first(*count);
   }

@@ -28,6 +28,8 @@ struct HubProxyOptions {
   std::optional<Duration> patience{};
   /// Set: it edits the body of a 200.
   std::function<boost::asio::awaitable<std::string>(std::string)> rewrite{};
+  /// Set: it is shown the JSON of a 200, once the client has it.
+  std::function<void(const UpstreamHead&, std::string)> on_document{};
 };
 
 /// Returns the Hub's status. After an error nothing has been sent; a body that breaks off cuts the

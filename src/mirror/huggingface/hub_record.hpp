@@ -56,6 +56,11 @@ struct HubRecord {
     return status == 200 || (status == 404 && error_code == "EntryNotFound");
   }
 
+  /// True if it denies the caller access, or is a 404 that the Hub has not explained.
+  [[nodiscard]] bool is_refusal() const {
+    return status == 401 || status == 403 ||
+           (status == 404 && (error_code.empty() || error_code == "RepoNotFound"));
+  }
   /// True for a refusal whose message says more than its code.
   [[nodiscard]] bool needs_message() const {
     return status >= 400 && !error_code.ends_with("NotFound");

@@ -24,6 +24,7 @@ HubReply::HubReply(HubClient& hub, const HubHandlerConfig& config, HttpExchange&
       config_(config),
       route_(std::move(route)) {
   set_caller(std::string(exchange.request().header("Authorization")));
+  caller_.pause_max = hub_pause_wait_max;
 }
 
 void HubReply::set_caller(std::string authorization) {
@@ -39,16 +40,17 @@ asio::awaitable<void> HubReply::pass_on_refusal(const Result<HubAnswer>& answer)
   if (!answer) return fail(answer.error());
   const HubRecord& record = answer->record;
   HeaderList headers;
+  if (record.status == 429) headers = pause_headers(caller_.quota_of(route_.target()));
   if (!record.error_code.empty()) headers.emplace_back("X-Error-Code", record.error_code);
   if (!record.commit.empty()) headers.emplace_back("X-Repo-Commit", record.commit);
-  if (record.status == 429) {
-    const auto left = hub_.endpoint().pause_left(caller_.quota_of(route_.target()));
-    const std::string seconds = std::to_string(left / std::chrono::seconds(1) + 1);
-    headers.emplace_back("Retry-After", seconds);
-    headers.emplace_back("RateLimit", "\"api\";r=0;t=" + seconds);
-  }
   served_.source = answer->source;
   return refuse(record.status, std::move(headers), hub_refusal_message(record, route_));
+}
+
+HeaderList HubReply::pause_headers(const std::string& quota) const {
+  const auto left = hub_.endpoint().pause_left(quota);
+  const std::string seconds = std::to_string(left / std::chrono::seconds(1) + 1);
+  return {{"Retry-After", seconds}, {"RateLimit", "\"api\";r=0;t=" + seconds}};
 }
 
 asio::awaitable<void> HubReply::fail(error_code error) {
@@ -58,8 +60,13 @@ asio::awaitable<void> HubReply::fail(error_code error) {
   if (refusal) return refuse(502, {}, "waggle: " + refusal->message + "; " + refusal->hint);
   if (error == MirrorError::rejected)
     return refuse(502, {}, "waggle: the bytes from " + hub + " do not match the file's hash");
+  const error_code cause = reader_ != nullptr ? upstream_error() : error;
+  if (is_passing(cause)) served_.source = content::Source::upstream;
+  if (cause == MirrorError::rate_limited)
+    return refuse(429, pause_headers(caller_.scope()), "waggle: " + hub + " limits the request rate");
   return refuse(504, {},
-                "waggle: no node has this file, and " + hub + " failed: " + error.message());
+                "waggle: no node has this file, and " + hub + " failed: " + error.message() +
+                    (cause == MirrorError::timeout ? "; see upstream.idle_timeout" : ""));
 }
 
 asio::awaitable<void> HubReply::refuse(unsigned status, HeaderList headers,

@@ -12,7 +12,7 @@ namespace waggle::mirror {
 
 /// huggingface_hub neither times API calls out nor repeats them. A download that stalls it resumes
 /// by itself, whereas version 0.36 fails for good if the connection is closed.
-inline constexpr Duration hub_patience = std::chrono::seconds(70);
+inline constexpr Duration hub_patience = hub_api_silence_max;
 
 struct HubHandlerConfig {
   /// The Authorization header for loopback callers that send none; may return nothing. Required.
@@ -33,6 +33,8 @@ class HubReply : protected BlobAnswer {
   void set_caller(std::string authorization);
   /// @pre `answer` is no 200 with a body
   boost::asio::awaitable<void> pass_on_refusal(const Result<HubAnswer>& answer);
+  /// The client learns how long the pause of this quota lasts.
+  [[nodiscard]] HeaderList pause_headers(const std::string& quota) const;
   /// Never 404: clients take that as final, but after a 504 they try their own cache.
   boost::asio::awaitable<void> fail(error_code error) override;
   boost::asio::awaitable<void> refuse(unsigned status, HeaderList headers,

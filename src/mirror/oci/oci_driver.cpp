@@ -375,8 +375,10 @@ class OciHandler::Answer final : private OciResponse {
     blob.size = size_hint_;
     blob.tag = tag_;
     blob.is_approved = config_.access != nullptr;
-    blob.policy.is_containerd = is_blob && client().kind() == ClientKind::containerd;
-    blob.policy.needs_one_request = is_blob && client().has_only_one_token();
+    if (is_blob && client().has_only_one_token())
+      blob.policy.client = content::ReadClient::one_token;
+    if (is_blob && client().kind() == ClientKind::containerd)
+      blob.policy.client = content::ReadClient::containerd;
     return send_content(std::move(blob), kind, client().reads_whole_blobs());
   }
 

@@ -66,6 +66,7 @@ UpstreamTarget OciOrigin::target() const {
   target.node_credentials_first = node_credentials_first_;
   target.without_node_login = location_.without_node_login;
   target.can_fall_back = location_.can_fall_back;
+  target.is_patient = !location_.can_fall_back;
   if (location_.kind == OciLocation::Kind::manifest) {
     target.path_and_query = manifest_path(location_.repository, location_.digest.to_string());
     target.accept = manifest_accept;

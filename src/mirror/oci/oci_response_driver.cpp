@@ -13,11 +13,20 @@ namespace {
 
 namespace asio = boost::asio;
 
-/// In one request; each may cost a request upstream.
-constexpr std::size_t ranges_max = 8;
+/// In one request. containers/storage asks for no more.
+constexpr std::size_t ranges_max = 1024;
 /// Lazy snapshotters read up to this much at once. A longer range is part of a whole download.
 constexpr std::uint64_t lazy_span_bytes_max = 4 * limits::MiB;
 constexpr std::string_view octet_stream = "application/octet-stream";
+
+content::ReadKind kind_of_pull(const std::optional<RangeSpec>& range, bool may_be_lazy) {
+  using content::ReadKind;
+  // A client that begins at the first byte may take what it gets for the whole blob.
+  const bool is_from_start = !range || (range->kind != RangeSpec::Kind::suffix && range->first == 0);
+  if (may_be_lazy && range && range->is_within(lazy_span_bytes_max))
+    return is_from_start ? ReadKind::slice : ReadKind::scattered;
+  return is_from_start ? ReadKind::whole : ReadKind::part;
+}
 
 std::string entity_tag_of(const Digest& digest) { return '"' + digest.to_string() + '"'; }
 
@@ -36,13 +45,12 @@ asio::awaitable<OciResponse::Miss> OciResponse::send_content(content::BlobRef bl
     co_return Miss();
   }
   const auto spec = specs.empty() ? std::nullopt : std::optional(specs.front());
-  blob.policy.size_only = exchange_.request().is_head() && kind == OciLocation::Kind::blob;
-  blob.policy.needs_copy = kind == OciLocation::Kind::manifest;
+  const bool is_blob = kind == OciLocation::Kind::blob;
+  if (!is_blob) blob.policy.delivery = content::Delivery::memory;
   const auto open = [&](const std::optional<RangeSpec>& range) {
-    // A client that begins at the first byte may take what it gets for the whole blob.
-    blob.policy.hold_tail = !range || (range->kind != RangeSpec::Kind::suffix && range->first == 0);
-    if (kind == OciLocation::Kind::blob && !reads_whole)
-      blob.policy.follow_range(range, lazy_span_bytes_max);
+    blob.policy.kind = is_blob && exchange_.request().is_head()
+                           ? content::ReadKind::size
+                           : kind_of_pull(range, is_blob && !reads_whole);
     return store_.open(blob, range);
   };
   const auto reader = open(spec);

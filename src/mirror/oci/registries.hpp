@@ -112,7 +112,7 @@ class Registries {
     blob.digest = location.digest;
     blob.origin = origin_of(std::move(location));
     blob.policy.protocol = content::Protocol::oci;
-    blob.policy.can_fall_back = true;  // the client or the handler asks the registry after a miss
+    blob.policy.client = content::ReadClient::falls_back;
     return blob;
   }
 };

@@ -133,6 +133,7 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   // Giving up early on a slow registry or name server would bring an old image back.
   const bool is_known = !versions(lookup->request).empty();
   target.can_fall_back = lookup->request.can_fall_back;
+  target.is_patient = !is_known && !target.can_fall_back;
   if (is_known) target.silence_max = tag_silence_max + silent_wait;
   target.node_credentials_first = config_.node_credentials_first;
   // Only the registry can say whether it is down, and a pause may be about something else.

@@ -23,9 +23,6 @@ constexpr std::uint64_t sparse_range_bytes_max = 4 * limits::MiB;
 /// overlaybd repeats a read after an error status, with a new signature, but not after a cut.
 constexpr std::uint64_t whole_range_bytes_max = limits::MiB;
 
-/// overlaybd has no other server, so a slow origin gets this multiple of `mirror.first_byte`.
-constexpr int slow_origin_factor = 3;
-
 struct BlobsError {
   unsigned status = 503;
   const char* code = "UNAVAILABLE";
@@ -60,7 +57,7 @@ class OverlaybdAnswer final : private BlobAnswer {
         upstream_(upstream),
         config_(config) {
     send_whole_up_to(whole_range_bytes_max);
-    wait_longer(slow_origin_factor * config.first_byte);
+    wait_longer(limits::upstream_head_patience * config.first_byte);  // there is no other server
   }
 
   asio::awaitable<void> run() {
@@ -163,13 +160,26 @@ class OverlaybdAnswer final : private BlobAnswer {
     } else if (request.is_head() || size == 0) {
       begin(size, {});
     } else {
-      const SourcedVersion object{source, resolution.known};
+      const SourcedVersion object{with_shared_identity(source), resolution.known};
       const auto error = co_await send_shared(object, range, resolution.is_stale);
       // A server that gives each response another ETag would fail every attempt.
       if (error == MirrorError::changed) versions.mark_unshareable(*source);
       if (!exchange_.begun()) etag_.clear();
     }
     co_return exchange_.begun();
+  }
+
+  /// See response_identity(). What `warm` has kept under the URL's own identity stays in use.
+  [[nodiscard]] std::shared_ptr<const ObjectSource> with_shared_identity(
+      std::shared_ptr<const ObjectSource> source) const {
+    if (source->identity.find('?') == std::string::npos ||
+        source->identity != url_identity(blob_.url, config_.signature_parameters))
+      return source;
+    ObjectSource shared = *source;
+    shared.identity = response_identity(blob_.url, etag_, config_.signature_parameters);
+    if (shared.identity == source->identity || config_.shared->fetches().is_named(*source, 0))
+      return source;
+    return config_.shared->counted(std::move(shared));
   }
 
   [[nodiscard]] std::optional<Digest> layer_of(const ObjectVersion& version,
@@ -214,12 +224,13 @@ class OverlaybdAnswer final : private BlobAnswer {
     blob.size = verdict_.size;
     blob.is_approved = verdict_.allowed;
     blob.policy.protocol = protocol;
-    blob.policy.size_only = head;
+    if (head) blob.policy.kind = content::ReadKind::size;
     // A container waits for each range, so it cannot wait for the proof of the whole blob.
-    blob.policy.follow_range(range, sparse_range_bytes_max);
-    blob.policy.lazy = blob.policy.prefetches = range.has_value();
-    blob.policy.hold_tail = !range;
-    blob.policy.can_fall_back = false;  // overlaybd has no other server to ask
+    if (range) {
+      blob.policy.kind = range->is_within(sparse_range_bytes_max)
+                             ? content::ReadKind::container
+                             : content::ReadKind::container_scan;
+    }
     return store_.open(blob, range);
   }
 
@@ -259,6 +270,7 @@ class OverlaybdAnswer final : private BlobAnswer {
     if (error == MirrorError::timeout && upstream_error()) error = upstream_error();
     const auto answer = blobs_error_of(error);
     served_.source.reset();
+    is_origin_failing_ = is_passing(reader_ != nullptr ? upstream_error() : error);
     HeaderList headers;
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
     if (const auto refusal = refusal_of(
@@ -290,7 +302,7 @@ class OverlaybdAnswer final : private BlobAnswer {
 
   asio::awaitable<void> refuse(unsigned status, HeaderList headers, std::string body) {
     headers.emplace_back("Content-Type", "application/json");
-    headers.emplace_back("X-Waggle-Source", "local");
+    headers.emplace_back("X-Waggle-Source", is_origin_failing_ ? "upstream" : "local");
     return respond(status, std::move(headers), std::move(body));
   }
 
@@ -298,6 +310,7 @@ class OverlaybdAnswer final : private BlobAnswer {
   UpstreamDriver& upstream_;
   const BlobsConfig& config_;
   BlobUrl blob_;
+  bool is_origin_failing_ = false;
   AccessVerdict verdict_;  ///< of the URL's server about this caller, if it was asked
   std::string etag_;       ///< the server's, of shared content without a digest
   std::string refused_host_;

@@ -43,7 +43,7 @@ std::string StorageNames::key_of(const std::string& url, std::string_view author
       (is_per_credential_ && !authorization.empty()) ||
       digest_in_path(std::string_view(parsed->target).substr(0, parsed->target.find('?'))))
     return {};
-  return url_identity(parsed->to_string(), signature_parameters_) + "\n" + etag;
+  return response_identity(parsed->to_string(), etag, signature_parameters_) + "\n" + etag;
 }
 
 void StorageNames::keep(const content::Piece& blob, const Deliveries& deliveries) {

@@ -25,7 +25,7 @@ UrlBody::UrlBody(const boost::asio::any_io_executor& executor, SharedObjects& sh
   content::BlobRef blob = blob_of_holders(
       *layer, size,
       {.protocol = label.protocol, .name = label.name, .is_sparse = range.size() < size});
-  blob.policy.prefetches = blob.policy.sparse;
+  if (range.size() < size) blob.policy.kind = content::ReadKind::container;
   reader_ = std::make_unique<PieceReader>(executor, store, blob, range);
 }
 

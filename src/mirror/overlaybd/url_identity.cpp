@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 namespace waggle::mirror {
@@ -97,6 +98,20 @@ bool names_parameter(std::string_view setting, const Origin& server, std::string
           glob_matches(host, authority.substr(0, authority.rfind(':'))));
 }
 
+/// An MD5 or a longer hash in hex, with the number of parts after a multipart upload.
+bool is_content_hash(std::string_view etag) {
+  if (etag.size() < 2 || !etag.starts_with('"') || !etag.ends_with('"')) return false;
+  const std::string lower = to_lower(etag.substr(1, etag.size() - 2));
+  std::string_view rest = lower;
+  const std::string_view hash = take_until(rest, '-');
+  unsigned long long part_count = 0;
+  // A constant such as all zeros stands in for a hash on some gateways.
+  constexpr std::size_t digit_kinds_min = 6;
+  return (is_lower_hex(hash, 32) || is_lower_hex(hash, 40) || is_lower_hex(hash, 64)) &&
+         std::set(hash.begin(), hash.end()).size() >= digit_kinds_min &&
+         (rest.empty() || parse_decimal(rest, part_count));
+}
+
 }  // namespace
 
 std::string url_identity(std::string_view url, SignatureParameters configured) {
@@ -121,6 +136,13 @@ std::string url_identity(std::string_view url, SignatureParameters configured) {
     if (!signs || glob_matches("*;*=*", parameter))
       identity.append(1, std::exchange(separator, '&')).append(parameter);
   }
+  return identity;
+}
+
+std::string response_identity(std::string_view url, std::string_view etag,
+                              SignatureParameters configured) {
+  std::string identity = url_identity(url, configured);
+  if (identity != url && is_content_hash(etag)) identity.resize(std::min(identity.find('?'), identity.size()));
   return identity;
 }
 

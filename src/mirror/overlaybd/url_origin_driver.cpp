@@ -65,6 +65,7 @@ UpstreamTarget UrlOrigin::target() const {
   UpstreamTarget target;
   target.url = source_.url;
   target.authorization = source_.authorization;
+  target.is_patient = true;
   return target;
 }
 
@@ -89,6 +90,7 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
     target.url = url;
     target.authorization = authorization;
     target.range = range;
+    target.is_patient = true;
     return upstream.get(std::move(target));
   };
   return source;

@@ -81,12 +81,12 @@ bool AccessGate::should_inquire(const content::BlobRef& blob, Grant grant,
                                 const std::optional<mirror::RangeSpec>& range) const {
   if (grant == Grant::isolated)
     return core_.distributor().known_size(blob.digest) && !is_isolated_swarm_running(blob);
-  if (grant != Grant::open || (!blob.policy.size_only && !range) ||
+  if (grant != Grant::open || (blob.policy.kind != content::ReadKind::size && !range) ||
       core_.inventory().size_here(blob.digest) || !store_.of(blob.digest).empty())
     return false;
   // The index answers these reads, so no holder could refuse them.
   const auto size = core_.distributor().known_size(blob.digest);
-  return size && (blob.policy.size_only || (range && !mirror::resolve_range(*range, *size)));
+  return size && (blob.policy.kind == content::ReadKind::size || (range && !mirror::resolve_range(*range, *size)));
 }
 
 void AccessGate::inquire(content::BlobRef blob, std::function<void(Grant)> done) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "content/blob_store.hpp"
+#include "node/access/grant.hpp"
 #include "node/access/holder_queries_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
 
@@ -18,13 +19,6 @@ class AccessDriver;
 }
 
 namespace waggle::node {
-
-enum class Grant : std::uint8_t {
-  refused,
-  isolated,  ///< only the bytes that the caller's own place delivers
-  open,      ///< also copies that need no approval; each holder judges its own
-  approved,  ///< every copy
-};
 
 /// All calls on the executor's thread.
 class AccessGate {

@@ -10,9 +10,8 @@
 
 namespace waggle::node {
 
-CheckedReader::CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
-                             Before before)
-    : check_(digest), before_(before) {
+CheckedReader::CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest)
+    : check_(digest) {
   inner_ = std::move(inner);
 }
 
@@ -37,7 +36,7 @@ content::Async<content::BodyPart> CheckedReader::hash_next(std::uint64_t last,
 
 content::Async<content::BodyPart> CheckedReader::next(mirror::ByteRange rest,
                                                       content::Deadline deadline) {
-  while (before_ == Before::read && hashed_ < rest.first) {
+  while (hashed_ < rest.first) {
     const auto skipped = co_await hash_next(rest.first - 1, deadline);
     if (!skipped) co_return skipped;
   }

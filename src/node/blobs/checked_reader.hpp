@@ -13,16 +13,13 @@
 
 namespace waggle::node {
 
-/// Read from its first byte on, the blob's last limits::held_tail_bytes are given out only when all
+/// The blob's last limits::held_tail_bytes are given out only when all
 /// of it has its digest; wrong bytes end in MirrorError::rejected, so the client never has a
-/// complete wrong blob. Reads that begin elsewhere pass unchecked (their client checks the whole),
-/// unless somebody else gave out what is before them: then that is read too, for the digest.
+/// complete wrong blob. If the first read begins later, the bytes before it are read too.
 /// @pre  reads follow each other, and the inner reader's parts are in memory
 class CheckedReader final : public content::WrappingReader {
  public:
-  enum class Before : std::uint8_t { unread, read };
-  CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
-                Before before = Before::unread);
+  CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest);
   /// Is told when all bytes have passed and match the digest.
   void on_proven(std::function<void()> listener) { on_proven_ = std::move(listener); }
   content::Async<content::BlobInfo> open(content::Deadline deadline) override;
@@ -36,7 +33,6 @@ class CheckedReader final : public content::WrappingReader {
   DigestCheck check_;
   std::uint64_t size_ = 0;
   std::uint64_t hashed_ = 0;  ///< bytes from the begin
-  Before before_;
   Bytes tail_;  ///< read so far, then proven
   bool proven_ = false;
   std::function<void()> on_proven_;

@@ -76,6 +76,7 @@ struct FetchDriver::Fetch {
   std::uint64_t stop = 0;         ///< where the fetch ends
   std::uint64_t request_end = 0;  ///< beyond `stop` if the next fetch continues the response
   bool logged_in = false;
+  bool is_origin_alive = true;  ///< by its last request
   bool is_behind = false;      ///< much was waiting in the socket: an I/O thread should decrypt it
   std::uint64_t received = 0;  ///< body bytes
   TimePoint awaits_hash_from{};
@@ -83,7 +84,8 @@ struct FetchDriver::Fetch {
   /// See mirror::StorageNames::key_of(). Empty unless all responses so far had the same.
   std::optional<std::string> object;
   std::size_t resumes = 0;
-  Backoff vain_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
+  std::size_t empty_resumes = 0;  ///< in a row
+  Backoff slow_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
   std::uint64_t before_resume = 0;              ///< `received` at the last one
 };
 
@@ -241,6 +243,7 @@ asio::awaitable<void> FetchDriver::run(std::shared_ptr<Fetch> fetch) {
     metrics_.add_bytes(fetch->target.protocol, ops::ByteSource::upstream, unread);
   }
   fetch->request.reset();
+  end.is_origin_alive = fetch->is_origin_alive;
   const auto ways = ways_.find(fetch->command.swarm);
   if (end.kind != FetchEnd::Kind::complete && ways != ways_.end())
     ways->second.responses.erase(fetch->command.fetch);
@@ -277,6 +280,7 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
     auto head = co_await fetch->request->start();
     count_answer(metrics_, head);
     report_answer(*fetch, head);
+    fetch->is_origin_alive = head || mirror::is_passing(head.error());
     if (!mirror::error_of(head)) note_object(*fetch, *head);
     const bool is_first_range = asked && range.first == 0;
     if (fetch->canceled || !is_first_range || !head || !refuses_range(*head)) co_return head;
@@ -376,6 +380,9 @@ FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::erro
   if (error == mirror::MirrorError::protocol) {
     note(fetch.target, "invalid HTTP response", blob,
          "check the server and any proxy in front of it");
+  } else if (error == mirror::MirrorError::timeout) {
+    note(fetch.target, "the request timed out", blob,
+         "check the server and the network, or raise upstream.idle_timeout");
   } else {
     note(fetch.target, "the request failed", error.message() + ", " + blob,
          "check the server, the network, and any proxy or firewall");
@@ -502,23 +509,25 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
   co_return count;
 }
 
-// A body that broke off is asked for again from its next byte, a few times. nullopt: it goes on.
+// A body that broke off is asked for again from its next byte, as long as that brings bytes.
+// nullopt: it goes on.
 asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fetch> fetch,
                                                              std::uint64_t next,
                                                              boost::system::error_code why) {
   if (fetch->canceled || why == mirror::MirrorError::canceled) co_return end_of_error(*fetch, why);
   const bool in_vain = fetch->resumes > 0 &&
                        fetch->received - fetch->before_resume < limits::upstream_rate_bytes_min;
-  if (!in_vain) fetch->vain_resumes.reset();
+  if (!in_vain) fetch->slow_resumes.reset();
+  const bool was_empty = fetch->resumes++ > 0 && fetch->received == fetch->before_resume;
+  fetch->empty_resumes = was_empty ? fetch->empty_resumes + 1 : 0;
   fetch->before_resume = fetch->received;
   // A server without ranges would begin again.
   if (fetch->whole || !fetch->target.origin->serves_ranges() ||
-      ++fetch->resumes > limits::upstream_resumes_max ||
-      fetch->vain_resumes.retry_count() >= limits::upstream_vain_resumes_max) {
+      fetch->empty_resumes >= limits::upstream_vain_resumes_max) {
     co_return end_of_error(*fetch, why);
   }
   fetch->request.reset();
-  co_await sleep_for(fetch->vain_resumes.next_delay());
+  co_await sleep_for(fetch->slow_resumes.next_delay());
   if (fetch->canceled) co_return FetchEnd{FetchEnd::Kind::canceled, {}};
   const mirror::ByteRange asked{next, fetch->request_end - 1};
   const auto head = co_await ask(fetch, asked);

@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/spliced_request_driver.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <utility>
 
@@ -73,7 +74,7 @@ class AccompaniedReader final : public content::WrappingReader {
 }  // namespace
 
 bool LayerRanges::takes(const content::BlobRef& blob, const Range& range) const {
-  return blob.policy.prefetches && blob.origin->is_server() && range &&
+  return content::is_for_container(blob.policy.kind) && blob.origin->is_server() && range &&
          range->kind == mirror::RangeSpec::Kind::closed &&
          range->first < blob.size.value_or(UINT64_MAX) &&
          deps_.records.takes({range->first, range->last}) && !is_refuted(layer_name(blob));
@@ -133,22 +134,23 @@ std::unique_ptr<content::BlobReader> LayerRanges::read(
   const mirror::ByteRange part{range.first,
                                std::min(range.last, blob.size.value_or(UINT64_MAX) - 1)};
   const std::uint64_t run = layer_of(blob).runs.add(part.first, part.last + 1);
+  if (!choice.has_room && blob.size) proofs_.note_read(blob);
   auto reader = deps_.records.read(source_of(blob, choice.has_room), part, run, choice.ahead_end);
   return std::make_unique<AccompaniedReader>(std::move(reader), std::move(beside));
 }
 
 std::unique_ptr<content::BlobReader> LayerRanges::probe(
-    const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>(bool)> open) {
+    const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>()> next) {
   return std::make_unique<ProbeReader>(
       source_of(blob).fetch({0, 0}),
-      [this, blob, open = std::move(open)](std::optional<std::uint64_t> size) {
+      [this, blob, next = std::move(next)](std::optional<std::uint64_t> size) {
         layer_of(blob).probed_size = size;
-        return open(size.has_value());
+        return next();
       });
 }
 
 std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(
-    const content::BlobRef& blob, const mirror::ByteRange& chunks) const {
+    const content::BlobRef& blob, const mirror::ByteRange& chunks) {
   constexpr std::uint64_t step = mirror::RangeRecords::record_bytes;
   mirror::RangeSource source = source_of(blob);
   const auto size = source.label.size = recorded_size(source.name);
@@ -160,11 +162,13 @@ std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(
                                           deps_.metrics);
 }
 
-void LayerRanges::remove(const Digest& digest) {
-  for (auto layer = layers_.lower_bound({digest, ""});
-       layer != layers_.end() && layer->first.first == digest; layer = layers_.erase(layer)) {
+void LayerRanges::note_complete(const Digest& digest, std::uint64_t size) {
+  // The records of a layer that containers have read on this node have gone into it.
+  const auto first = layers_.lower_bound({digest, ""});
+  if (first == layers_.end() || first->first.first != digest) proofs_.note_complete(digest, size);
+  for (auto layer = first; layer != layers_.end() && layer->first.first == digest; layer = layers_.erase(layer)) {
     const std::string& name = layer->first.second;
-    if (const auto size = recorded_size(name)) deps_.records.remove(name, *size);
+    if (const auto recorded = recorded_size(name)) deps_.records.remove(name, *recorded);
   }
 }
 
@@ -186,13 +190,13 @@ bool LayerRanges::is_refuted(const std::string& name) const {
 // A swarm that began empty after the refutation has none.
 bool LayerRanges::has_suspect_chunks(const content::BlobRef& blob,
                                      const std::string& origin_id) const {
-  if (!blob.policy.prefetches || !is_refuted(layer_name(blob))) return false;
+  if (!content::is_for_container(blob.policy.kind) || !is_refuted(layer_name(blob))) return false;
   return layers_.contains({blob.digest, layer_name(blob)}) ||
          (!deps_.distributor.exchange().find(transfer::SwarmKey{blob.digest, origin_id}.tag()) &&
           deps_.distributor.inventory().catalog().find_partial(blob.digest, origin_id) != nullptr);
 }
 
-mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool has_room) const {
+mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool has_room) {
   const content::ContentLabel label{blob.origin->name(), blob.policy.protocol, blob.digest,
                                     blob.size};
   mirror::RangeSource source{layer_name(blob), label, blob.origin->supply(), {}};
@@ -208,7 +212,16 @@ mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool ha
                                                                               std::uint64_t bytes) {
     if (size <= limits::blob_bytes_max && !is_refuted(name))
       deps_.lookups.keep(name, {digest, size, {}}, content::SharedLookups::Reach::cluster);
+    proofs_.note_record(digest);
     if (const auto observer = deps_.observer.lock()) observer->upstream_bytes(label, bytes);
+  };
+  source.checksums = [this, digest = blob.digest] { return proofs_.checksums_of(digest); };
+  source.on_wrong = [this, name = label.name, digest = blob.digest] {
+    if (std::exchange(warned_about_, digest) == digest) return;
+    deps_.metrics.count_verify_failure_upstream();
+    logger(LogModule::upstream)
+        .warn("{}: a range of this layer had wrong bytes, and is fetched again; restart the "
+              "containers that may have read it", name);
   };
   return source;
 }

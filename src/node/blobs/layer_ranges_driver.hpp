@@ -5,6 +5,7 @@
 #include "base/read_runs.hpp"
 #include "content/segments/range_records_driver.hpp"
 #include "content/shared_lookups.hpp"
+#include "node/blobs/layer_proofs_driver.hpp"
 #include "node/core/distributor.hpp"
 #include "ops/metrics.hpp"
 
@@ -23,6 +24,7 @@ class LayerRanges {
   /// The references must outlive the object.
   struct Deps {
     mirror::RangeRecords& records;
+    content::BlobStore& store;
     Distributor& distributor;
     content::SharedLookups& lookups;
     ops::Metrics& metrics;
@@ -39,6 +41,8 @@ class LayerRanges {
   LayerRanges(boost::asio::any_io_executor executor, Deps deps)
       : executor_(std::move(executor)), deps_(std::move(deps)) {}
 
+  [[nodiscard]] LayerProofs& proofs() { return proofs_; }
+
   /// True for a container's short range. choose() and read() need that.
   [[nodiscard]] bool takes(const content::BlobRef& blob, const Range& range) const;
   /// @param origin_id  of the swarm that would serve the read
@@ -49,18 +53,18 @@ class LayerRanges {
       const content::BlobRef& blob, const mirror::RangeSpec& range, const Choice& choice,
       std::unique_ptr<content::BlobReader> beside);
   /// Asks the origin for the size, as overlaybd does to open a layer. Unless the origin refuses,
-  /// the result then reads through `open(has_size)`.
+  /// the result then reads through `next()`.
   [[nodiscard]] std::unique_ptr<content::BlobReader> probe(
-      const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>(bool)> open);
+      const content::BlobRef& blob, std::function<std::unique_ptr<content::BlobReader>()> next);
   /// The swarm of this origin may take the layer's records, so its failure refutes them.
   void watch(const content::BlobRef& blob, const std::string& origin_id) {
     layer_of(blob).origin_id = origin_id;
   }
   /// See FetchTarget::splice.
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
-      const content::BlobRef& blob, const mirror::ByteRange& chunks) const;
-  /// The layer is complete.
-  void remove(const Digest& digest);
+      const content::BlobRef& blob, const mirror::ByteRange& chunks);
+  /// The cache has the proven layer, so its records are removed.
+  void note_complete(const Digest& digest, std::uint64_t size);
   /// That swarm has failed its digest. No node will use the layer's records again.
   void refute(const Digest& digest, const std::string& origin_id);
   /// True if the swarm's chunks on this node may be made of records that another node has refuted.
@@ -79,7 +83,7 @@ class LayerRanges {
 
   /// @param has_room  a swarm can then take over from an origin that ignores ranges
   [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob,
-                                              bool has_room = true) const;
+                                              bool has_room = true);
   [[nodiscard]] bool is_refuted(const std::string& name) const;
   /// True if the layer would displace nothing that was used lately.
   [[nodiscard]] bool has_idle_room(TimePoint now, Layer& layer, std::uint64_t size) const;
@@ -89,6 +93,8 @@ class LayerRanges {
 
   boost::asio::any_io_executor executor_;
   Deps deps_;
+  LayerProofs proofs_{executor_, deps_.store, deps_.lookups, deps_.metrics};
+  Digest warned_about_;
   std::map<std::pair<Digest, std::string>, Layer> layers_;  ///< by digest and RangeSource::name
   std::size_t forget_at_count_ = layers_max;
 };

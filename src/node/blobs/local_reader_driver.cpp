@@ -19,7 +19,7 @@ LocalReader::LocalReader(const Deps& deps, cache::BlobHandle file, const content
       asked_(mirror::resolve_range(range.value_or(mirror::RangeSpec{}), blob_->size())),
       is_retained_(deps.inventory.retain(deps.now(), digest_)),
       protocol_(blob.policy.protocol),
-      needs_copy_(blob.policy.needs_copy) {
+      needs_copy_(blob.policy.delivery == content::Delivery::memory) {
   if (is_retained_) deps_.payload.touch(digest_);
 }
 

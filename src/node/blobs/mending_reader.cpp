@@ -11,7 +11,7 @@ MendingReader::MendingReader(std::unique_ptr<content::BlobReader> first, Reopen 
 }
 
 bool MendingReader::replace(boost::system::error_code error) {
-  if (is_canceled() || failed_.size() + 1 >= readers_max) return false;
+  if (is_canceled()) return false;
   auto other = reopen_(error);
   if (!other) return false;
   failed_.push_back(std::exchange(inner_, std::move(other)));

@@ -1,9 +1,8 @@
-// A reader that outlives this node's trouble with its disk: whoever reads has the right bytes.
+// A reader that outlives the failure of its source.
 #pragma once
 
 #include "content/blob_reader_driver.hpp"
 
-#include <cstddef>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -15,9 +14,6 @@ class MendingReader final : public content::WrappingReader {
  public:
   /// Another way to the same content after that error; nullptr: there is none.
   using Reopen = std::function<std::unique_ptr<content::BlobReader>(boost::system::error_code)>;
-  /// The own copy, containerd's, a new download, and if the disk refuses that, some streams from
-  /// holders and the origin.
-  static constexpr std::size_t readers_max = 8;
 
   MendingReader(std::unique_ptr<content::BlobReader> first, Reopen reopen);
   content::Async<content::BlobInfo> open(content::Deadline deadline) override;

@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "base/retries.hpp"
 #include "http/error.hpp"
 #include "node/blobs/fetch_driver.hpp"
 
@@ -50,7 +51,8 @@ template <typename T>
 content::Async<T> OriginReader::run_reported(content::Async<T> work, content::Deadline deadline) {
   co_return co_await call<T>(deadline, [&](auto done) {
     start<T>(strand_, std::move(work), [this, done](const Result<T>& result) {
-      if (!result) report_.failed(result.error());
+      error_ = result.error();
+      if (!result) report_.failed(error_);
       done(result);
     });
   });
@@ -122,7 +124,14 @@ content::Async<content::BodyPart> OriginReader::read(std::shared_ptr<State> stat
     const bool has_end = state->range && state->range->kind == mirror::RangeSpec::Kind::closed;
     const std::uint64_t last = std::max(rest.last, has_end ? state->range->last : *state->size - 1);
     state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, rest.first, last, 0};
-    const auto opened = co_await request(state);
+    auto opened = co_await request(state);
+    // The client has bytes, and a direct download would not have needed this request.
+    for (Retries retries({}); !opened && state->is_immutable && mirror::is_passing(opened.error());) {
+      const auto delay = retries.after(steady_now(), Setback::passing);
+      if (delay) co_await sleep_for(*delay);
+      if (!delay || state->report == nullptr) break;
+      opened = co_await request(state);
+    }
     if (!opened) co_return opened.error();
   }
 }

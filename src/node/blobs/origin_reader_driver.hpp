@@ -37,6 +37,7 @@ class OriginReader final : public content::BlobReader {
   content::Async<content::BodyPart> next(mirror::ByteRange rest,
                                          content::Deadline deadline) override;
   [[nodiscard]] std::string refused() const override { return state_->refused; }
+  [[nodiscard]] boost::system::error_code upstream_error() const override { return error_; }
 
  private:
   /// A request runs in a coroutine of its own, because not each of its steps can be canceled at
@@ -67,6 +68,7 @@ class OriginReader final : public content::BlobReader {
   std::shared_ptr<State> state_;
   std::unique_ptr<content::BlobReader> beside_;
   content::ReadReport report_;
+  boost::system::error_code error_;  ///< of the last operation
 };
 
 /// Asks the origin for a blob's size and fetches nothing. Reads fail.

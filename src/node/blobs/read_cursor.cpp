@@ -33,7 +33,7 @@ bool ReadCursor::seek_suffix(std::uint64_t size) {
 EarlyRule ReadCursor::early_rule(const SwarmProgress& progress) const {
   if (progress.is_proven()) return EarlyRule::all;
   if (progress.is_tainted()) return EarlyRule::nothing;
-  return policy_.hold_tail && !held_from_ ? EarlyRule::all_but_tail : EarlyRule::all;
+  return content::holds_tail(policy_.kind) && !held_from_ ? EarlyRule::all_but_tail : EarlyRule::all;
 }
 
 std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
@@ -67,7 +67,7 @@ bool ReadCursor::is_at_reserve(const SwarmProgress& progress) const {
 }
 
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
-  const bool is_short = policy_.lazy && (!policy_.sparse || policy_.prefetches) &&
+  const bool is_short = content::is_lazy(policy_.kind) && (!content::is_sparse(policy_.kind) || content::is_for_container(policy_.kind)) &&
                         has_range(RangeKind::closed) &&
                         range_->last - range_->first < whole_bytes_max_;
   // Once the response head is sent, the client can no longer be told that its URL has expired.
@@ -78,13 +78,13 @@ bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset
                              content::Source source) {
   const auto& layout = progress.layout();
   if (!layout || awaits_size_) return false;
-  const bool is_short = policy_.lazy && range_ && range_->is_within(short_range_bytes_max);
+  const bool is_short = content::is_lazy(policy_.kind) && range_ && range_->is_within(short_range_bytes_max);
   if (is_short ? source != content::Source::upstream
-               : has_served_ || policy_.lazy || held_from_ || has_first())
+               : has_served_ || content::is_lazy(policy_.kind) || held_from_ || has_first())
     return false;
   if (is_own_only_ && source != content::Source::upstream) return false;
   // containerd would resume here after every few bytes, and never try the registry.
-  if (policy_.is_containerd && offset_ > 0) return false;
+  if (policy_.client == content::ReadClient::containerd && offset_ > 0) return false;
   // A blob of one chunk waits for its digest. Otherwise a wrong answer from upstream, such as a
   // sign-in page, would reach the client.
   if (layout->chunk_count() == 1) return false;

@@ -28,25 +28,26 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       trickle_(std::move(trickle)),
       cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()),
-      needs_copy_(blob.policy.needs_copy),
-      is_ahead_(blob.policy.is_ahead),
-      is_segment_(blob.origin && blob.origin->is_part()) {
+      needs_copy_(blob.policy.delivery == content::Delivery::memory),
+      is_ahead_(content::is_ahead(blob.policy.urgency)),
+      is_segment_(blob.origin && blob.origin->is_part()),
+      may_be_patient_(!is_segment_ && blob.policy.client != content::ReadClient::job) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
-  if (!blob.policy.is_prefetch && (!range || range->kind == mirror::RangeSpec::Kind::open))
+  if (!content::is_prefetch(blob.policy.urgency) && (!range || range->kind == mirror::RangeSpec::Kind::open))
     deps_.swarms.tail_guard(swarm).add_open();
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
-    if (blob.policy.prefetches) exchange.mark_container(swarm_);
-    if (!range && blob.policy.needs_one_request) exchange.use_one_request(swarm_);
-    if (range && !blob.policy.lazy && !is_segment_) exchange.expect_ranges(swarm_);
+    if (content::is_for_container(blob.policy.kind)) exchange.mark_container(swarm_);
+    if (!range && blob.policy.client == content::ReadClient::one_token) exchange.use_one_request(swarm_);
+    if (range && !content::is_lazy(blob.policy.kind) && !is_segment_) exchange.expect_ranges(swarm_);
     if (is_segment_) {
       exchange.set_read_ahead(swarm_, transfer::ReadAhead::none);
     } else if (blob.policy.protocol == content::Protocol::huggingface) {
       exchange.set_read_ahead(swarm_, transfer::ReadAhead::frugal);
     }
-    exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end,
-                        blob.policy.is_ahead);
-    if (blob.policy.is_prefetch) exchange.set_prefetch(swarm_, id_, true);
+    exchange.add_reader(now, swarm_, id_, reported_offset_, content::is_lazy(blob.policy.kind), end,
+                        content::is_ahead(blob.policy.urgency));
+    if (content::is_prefetch(blob.policy.urgency)) exchange.set_prefetch(swarm_, id_, true);
   });
 }
 
@@ -60,7 +61,7 @@ void SwarmReader::client_arrived() {
 std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec) {
   const SwarmProgress& progress = *deps_.swarms.find(swarm_);
   // A reader that needs the proof needs all of the blob.
-  const bool is_sparse = blob.policy.sparse && !progress.is_tainted() && !trickle_;
+  const bool is_sparse = content::is_sparse(blob.policy.kind) && !progress.is_tainted() && !trickle_;
   const auto size = progress.layout() ? progress.layout()->size() : blob.size;
   const auto range = size ? mirror::resolve_range(spec, *size) : std::nullopt;
   is_range_pending_ = is_sparse && !size;
@@ -70,7 +71,7 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   const std::uint64_t end = range->last + 1;
   reported_offset_ = range->first;
   // A registry's clients verify the digest themselves, and a piece of an object is not a file.
-  if (!blob.policy.hold_tail || blob.policy.can_fall_back || !blob.origin->is_server())
+  if (!content::holds_tail(blob.policy.kind) || content::can_fall_back(blob.policy.client) || !blob.origin->is_server())
     return is_sparse ? end : 0;
   if (spec.kind == mirror::RangeSpec::Kind::open) return 0;
   using Wait = content::TailGuard::Wait;
@@ -128,6 +129,10 @@ content::Async<content::BodyPart> SwarmReader::next(mirror::ByteRange rest,
   copy_.reset();
   cursor_.seek(rest.first);
   report_position(rest.first);
+  if (cursor_.has_served() && std::exchange(may_be_patient_, false)) {
+    deps_.input(
+        [this](TimePoint, transfer::Exchange& exchange) { exchange.set_patient(swarm_, id_); });
+  }
   const auto asked = std::chrono::steady_clock::now();
   const auto release_at = asked + std::clamp<Duration>((deadline - asked) / 2, reserve_interval_min,
                                                        reserve_interval_max);
@@ -164,6 +169,8 @@ std::string SwarmReader::refused() const {
 boost::system::error_code SwarmReader::upstream_error() const {
   return failure_ ? failure_->upstream_error : deps_.fetches.failure(swarm_).error;
 }
+
+bool SwarmReader::waits_for_others() const { return deps_.swarms.has_earlier_reader(swarm_, id_); }
 
 bool SwarmReader::is_at_download_limit() const {
   return !failure_ && deps_.fetches.is_at_download_limit();

@@ -44,6 +44,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   [[nodiscard]] std::string refused() const override;
   [[nodiscard]] boost::system::error_code upstream_error() const override;
   [[nodiscard]] bool is_at_download_limit() const override;
+  [[nodiscard]] bool waits_for_others() const override;
   void client_arrived() override;
 
  private:
@@ -84,6 +85,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   bool needs_copy_;
   bool is_ahead_;
   bool is_segment_;  ///< its caller must not complete discarded bytes from another source
+  bool may_be_patient_;  ///< see transfer::Exchange::set_patient()
   std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;
   cache::PartialHandle partial_;  ///< kept because the swarm may close before the reader is done

@@ -55,6 +55,9 @@ class SwarmTable {
   void remove_reader(SwarmId swarm, ReaderId reader);
   /// Null for an unknown swarm. Valid for as long as the swarm has a reader.
   [[nodiscard]] const SwarmProgress* find(SwarmId swarm) const;
+  [[nodiscard]] bool has_earlier_reader(SwarmId swarm, ReaderId reader) const {
+    return has_readers(swarm) && *swarms_.at(swarm).readers.begin() < reader;
+  }
   [[nodiscard]] bool has_readers(SwarmId swarm) const {
     const auto entry = swarms_.find(swarm);
     return entry != swarms_.end() && !entry->second.readers.empty();

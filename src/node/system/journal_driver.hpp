@@ -43,6 +43,8 @@ class Journal {
   /// Returns when the records so far are written or have failed, or a write has taken `time_max`.
   boost::asio::awaitable<void> await_written(Duration time_max);
 
+  /// True from a failed write until the file is whole again.
+  [[nodiscard]] bool is_failing() const { return is_failing_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:

@@ -33,7 +33,11 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
     return {403, "AccessDenied", refusal->message + "; " + refusal->hint};
   if (status == 0 && resolution.error == MirrorError::no_credential)
     return {403, "AccessDenied", "This node has no credentials for " + server + "; see its log."};
-  if (status == 0) return {503, "ServiceUnavailable", server + ": " + resolution.error.message()};
+  if (status == 0) {
+    const char* advice = resolution.error == MirrorError::timeout ? "; see upstream.idle_timeout" : "";
+    return {503, "ServiceUnavailable", server + ": " + resolution.error.message() + advice, {},
+            is_passing(resolution.error)};
+  }
   // The server's own message may quote the node's access key.
   const std::string described = describe_error_xml(resolution.detail);
   const std::string code = described.substr(0, described.find(':'));
@@ -41,9 +45,9 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
       server + " answered " + std::to_string(status) + (code.empty() ? "" : " " + code);
   if (status == 401 || status == 403)
     return {403, "AccessDenied", text + "; check the credentials and their permissions."};
-  if (status == 429 || status == 503) return {503, "SlowDown", text + "; try again later."};
+  if (status == 429 || status == 503) return {503, "SlowDown", text + "; try again later.", {}, true};
   if (status >= 400 && status < 500) return {status, code.empty() ? "InvalidRequest" : code, text};
-  return {502, "InternalError", text};
+  return {502, "InternalError", text, {}, status >= 500};
 }
 
 OpenObject open_resolved(SharedObjects& shared, std::shared_ptr<const ObjectSource> source,

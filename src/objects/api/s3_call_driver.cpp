@@ -115,7 +115,8 @@ boost::asio::awaitable<void> Call::respond(unsigned response_status, HeaderList 
 boost::asio::awaitable<void> Call::fail(Error error, HeaderList headers) {
   const HttpRequest& http = exchange->request();
   return respond(error.status, std::move(headers),
-                 error_xml(error, split_target(http.target).path, http.request_id));
+                 error_xml(error, split_target(http.target).path, http.request_id),
+                 error.is_passing ? content::Source::upstream : content::Source::local);
 }
 
 }  // namespace waggle::mirror::s3

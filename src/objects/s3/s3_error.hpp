@@ -14,6 +14,7 @@ struct Error {
   std::string message;  ///< what is wrong and what to do; any bytes
   /// Further elements of the document, by name.
   std::vector<std::pair<std::string, std::string>> details{};
+  bool is_passing = false;  ///< the backing store or its identity service is alive, but fails
 };
 
 /// @param feature  a noun phrase: "Object tagging"

@@ -2,7 +2,6 @@
 // through memory, so that they can be sent again or read; objects are streamed.
 #include "objects/stores/backing_store_driver.hpp"
 
-#include "base/backoff.hpp"
 #include "base/digest.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
@@ -33,9 +32,6 @@ constexpr Duration document_wait_max = std::chrono::seconds(5);
 constexpr std::string_view early_declaration = R"(<?xml version="1.0" encoding="UTF-8"?>)";
 /// For a caller that has retries of its own.
 constexpr unsigned brief_retries_max = 2;
-/// A job fails if one page of its listing does.
-constexpr BackoffPolicy listing_retry_policy{std::chrono::milliseconds(100),
-                                             std::chrono::seconds(2), 7};
 
 /// One client request on its way through the store.
 class ForwardedCall {
@@ -267,18 +263,13 @@ class ForwardedCall {
 std::variant<Listing, Error> listing_in(const Result<StoreReply>& reply,
                                         const StoreClient& client) {
   if (!reply) return client.failure(reply.error());
-  if (auto error = error_in(*reply)) return *std::move(error);
+  if (auto error = error_in(*reply)) {
+    error->is_passing = reply->head.status >= 400 && is_transient_failure(error->status);
+    return *std::move(error);
+  }
   auto listing = parse_listing(reply->body);
   if (!listing) return client.failure(MirrorError::rejected);
   return *std::move(listing);
-}
-
-/// A store that is unreachable or silent is not waited for again.
-bool may_list_again(const Result<StoreReply>& reply, const Error& error) {
-  if (reply) return reply->head.status / 100 != 3 && is_transient_failure(error.status);
-  const auto cause = reply.error();
-  return !is_connect_error(cause) && !is_permanent(cause) && cause != MirrorError::timeout &&
-         cause != MirrorError::canceled;
 }
 
 class SigningStore final : public BackingStore {
@@ -298,6 +289,7 @@ class SigningStore final : public BackingStore {
     request.query = std::move(query);
     request.headers = std::move(headers);
     request.wants_stored_bytes = true;
+    request.is_patient = request.method == "GET" || request.method == "HEAD";
     return client_->request(std::move(request));
   }
 
@@ -309,6 +301,7 @@ class SigningStore final : public BackingStore {
     request.key = std::move(key);
     request.retries_max = brief_retries_max;
     request.caller = std::move(caller);
+    request.is_patient = true;
     return client_->request(std::move(request));
   }
 
@@ -320,16 +313,10 @@ class SigningStore final : public BackingStore {
     request.query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", std::move(prefix)}};
     if (!token.empty()) request.query.emplace_back("continuation-token", std::move(token));
     request.silence_max = std::chrono::minutes(1);
-    for (Backoff backoff(listing_retry_policy);;) {
-      const auto sent = client->request(request);
-      const auto reply = co_await read_store_reply(sent.get());
-      auto page = listing_in(reply, *client);
-      const auto* error = std::get_if<Error>(&page);
-      if (error == nullptr || backoff.is_exhausted() || !may_list_again(reply, *error))
-        co_return page;
-      const Duration delay = backoff.next_delay();
-      co_await sleep_for(delay);
-    }
+    request.retries_max = brief_retries_max;
+    const auto sent = client->request(std::move(request));
+    const auto reply = co_await read_store_reply(sent.get());
+    co_return listing_in(reply, *client);
   }
 
   asio::awaitable<void> forward(Call* call) override {

@@ -159,7 +159,7 @@ void CredentialSource::accept(CredentialsOrProblem fetched) {
     note_problem(std::move(*problem));
     const Duration delay = backoff_.next_delay();
     next_refresh_ =
-        steady_now() + (held_ && is_unavailable_ ? std::min(delay, outage_retry_period) : delay);
+        steady_now() + (is_unavailable_ ? std::min(delay, outage_retry_period) : delay);
     return;
   }
   held_ = std::get<ExpiringCredentials>(std::move(fetched));

@@ -393,6 +393,7 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
   target.url = origin.to_string() + path;
   target.is_raw = target.ignores_pauses = true;
   target.silence_max = request.silence_max;
+  target.is_patient = request.is_patient;
   target.body = request.body;
   if (UploadSource* const source = request.source) {
     target.body_size = source->size();
@@ -475,7 +476,8 @@ Error StoreClient::failure(boost::system::error_code error) const {
       (error == MirrorError::unavailable && credentials_->is_unavailable())) {
     return {503, "ServiceUnavailable",
             "this node cannot get credentials for the backing store from " +
-                credentials_->description() + "; its log has the cause"};
+                credentials_->description() + "; its log has the cause",
+            {}, credentials_->is_unavailable()};
   }
   std::string cause = error.message();
   if (services_.upstream != nullptr && (is_connect_error(error) || is_permanent(error))) {
@@ -484,7 +486,7 @@ Error StoreClient::failure(boost::system::error_code error) const {
     }
   }
   return {503, "ServiceUnavailable",
-          "the request to the backing store " + config_.endpoint + " failed: " + cause};
+          "the request to the backing store " + config_.endpoint + " failed: " + cause, {}, is_passing(error)};
 }
 
 asio::awaitable<Result<StoreReply>> read_store_reply(UpstreamRequest* request) {

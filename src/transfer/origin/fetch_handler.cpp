@@ -130,6 +130,7 @@ bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   } else if (end.kind == Kind::not_found) {
     upstream_.mark_not_found();
   } else if (end.kind != Kind::canceled) {
+    upstream_.set_alive(end.is_origin_alive);
     upstream_.failed(now, end.retry_after);
   }
   return end.kind == Kind::not_found;

@@ -73,6 +73,10 @@ class FetchTable {
   void end_lease(FetchId id) { fetches_.at(id).is_leased = false; }
   void end_hedge(FetchId id) { fetches_.at(id).is_hedge = false; }
   void mark_read(FetchId id) { fetches_.at(id).is_read = true; }
+  /// A response without ranges goes on, because the next reader would have to begin it again.
+  void cancel_all_at_chunk() {
+    for (auto& [id, fetch] : fetches_) fetch.cancel_at_chunk |= fetch.kind != FetchKind::whole;
+  }
   void cancel_at_chunk(FetchId id) { fetches_.at(id).cancel_at_chunk = true; }
   void mark_canceled(FetchId id) { fetches_.at(id).canceled = true; }
   /// @param to_tail  when the lead's fetch will meet a tail; nullopt if there is none ahead

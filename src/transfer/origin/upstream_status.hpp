@@ -25,6 +25,9 @@ class UpstreamStatus {
   /// Pauses with exponential back-off and jitter, or for as long as the origin asks. Requests that
   /// fail together count once.
   void failed(TimePoint now, std::optional<Duration> retry_after);
+  void set_alive(bool is_alive) { is_alive_ = is_alive; }
+  /// See FetchEnd::is_origin_alive; of the last request that has failed.
+  [[nodiscard]] bool is_alive() const { return is_alive_; }
   void mark_unauthorized() { is_unauthorized_ = true; }
   /// Counts as a refusal, but the fault may lie only in this node's route.
   void mark_given_up() { is_unauthorized_ = has_given_up_ = true; }
@@ -79,6 +82,7 @@ class UpstreamStatus {
 
   bool is_not_found_;
   bool is_queued_ = false;
+  bool is_alive_ = false;
   bool is_unauthorized_ = false;
   bool has_given_up_ = false;
   bool lacks_ranges_ = false;

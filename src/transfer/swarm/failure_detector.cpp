@@ -2,6 +2,8 @@
 // and its readers get an error.
 #include "transfer/swarm/failure_detector.hpp"
 
+#include "base/retries.hpp"
+
 #include <algorithm>
 #include <string>
 
@@ -41,6 +43,8 @@ std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
     return std::nullopt;
   if (upstream_.is_unauthorized()) return SwarmError::unauthorized;
   if (upstream_.is_not_found()) return SwarmError::not_found;
+  if (upstream_.is_alive() && silence < Retries::passing_max && readers_.has_patient())
+    return std::nullopt;
   if (is_paused_long || is_down || upstream_.failures() >= tuning_.failures_max)
     return SwarmError::unreachable;
   return std::nullopt;

@@ -295,6 +295,15 @@ bool ReaderSet::has_transient_window() const {
          blob_.have().run_length(window.first) >= window.end - window.first;
 }
 
+void ReaderSet::set_patient(ReaderId id) {
+  if (const auto found = readers_.find(id); found != readers_.end())
+    found->second.is_patient = true;
+}
+
+bool ReaderSet::has_patient() const {
+  return std::ranges::any_of(readers_, [](const auto& entry) { return entry.second.is_patient; });
+}
+
 void ReaderSet::set_prefetch(ReaderId id, bool is_prefetch) {
   if (const auto found = readers_.find(id); found != readers_.end())
     found->second.is_prefetch = is_prefetch;

@@ -28,6 +28,7 @@ struct SwarmReader {
   Duration patience{};    ///< before a bypass; for a lazy reader only if no peer has the chunk
   std::uint64_t end = 0;  ///< of a sparse reader's range
   bool is_prefetch = false;
+  bool is_patient = false;      ///< see Exchange::set_patient
   bool is_ahead = false;        ///< see Exchange::set_ahead
   std::uint64_t ahead_end = 0;  ///< what a sparse reader is likely to ask for next ends here
 };
@@ -148,6 +149,8 @@ class ReaderSet {
   /// When the client that has waited longest got its last chunk; nullopt if none waits.
   [[nodiscard]] std::optional<TimePoint> blocked_since() const;
 
+  void set_patient(ReaderId id);
+  [[nodiscard]] bool has_patient() const;
   /// See Exchange::set_prefetch.
   void set_prefetch(ReaderId id, bool is_prefetch);
   /// False without readers.

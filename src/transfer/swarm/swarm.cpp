@@ -116,6 +116,7 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   if (state_.progress.is_under_way() || is_fully_received(blob()) || removed->lazy ||
       awaits_next_range) {
     close_at_ = now + linger();
+    if (!removed->lazy && !blob().is_provisional()) abandoned_at_ = now + tuning_.abandoned_after;
     if (state_.readers.are_sparse()) paused_at_ = now + tuning_.read_ahead_time;
   } else {
     close(now);
@@ -371,6 +372,10 @@ void Swarm::handle_timeout(TimePoint now) {
     paused_at_.reset();
     state_.readers.drop_past_ranges();
   }
+  if (is_due(abandoned_at_)) {
+    abandoned_at_.reset();
+    if (state_.readers.empty() && state_.candidates.all().empty()) state_.fetches.cancel_all_at_chunk();
+  }
   if (is_due(close_at_) && state_.readers.empty()) {
     if (idle_until() && is_finished() == blob().is_committed()) return close(now);
     close_at_ = now + linger();  // for the proof, the commit or a peer
@@ -386,7 +391,7 @@ void Swarm::handle_timeout(TimePoint now) {
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
   const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
-                             earliest(close_at_, earliest(paused_at_, prefetch_at_)));
+                             earliest(earliest(close_at_, abandoned_at_), earliest(paused_at_, prefetch_at_)));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 

@@ -36,6 +36,7 @@ class Swarm {
   void set_prefetch(ReaderId reader, bool is_prefetch) {
     state_.readers.set_prefetch(reader, is_prefetch);
   }
+  void set_patient(ReaderId reader) { state_.readers.set_patient(reader); }
   void feed(TimePoint now, std::uint64_t begin, std::uint64_t end);
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
@@ -160,6 +161,7 @@ class Swarm {
   std::optional<TimePoint> prefetch_at_;  ///< when a waiting prefetch is considered again
   /// Until then prefetch_reader stands in for a client that is between two ranges.
   std::optional<TimePoint> next_range_by_;
+  std::optional<TimePoint> abandoned_at_;  ///< then requests that no node needs end
   bool needs_one_request_ = false;
   bool expects_ranges_ = false;
   StateLayer state_;

@@ -24,6 +24,8 @@ struct SwarmTuning {
     Duration linger = std::chrono::seconds(30);
     /// The same for a finished provisional swarm that no peer needs. Its name has spread by then.
     Duration segment_linger = std::chrono::seconds(3);
+    /// Requests go on for so long after the last reader, whose client may be about to resume.
+    Duration abandoned_after = std::chrono::milliseconds(1500);
     /// A swarm whose client has waited this long gets the next free request slots.
     Duration starving_after = std::chrono::milliseconds(300);
     /// An open response of the origin is read for so long after a client's last range.

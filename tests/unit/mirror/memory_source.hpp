@@ -69,12 +69,12 @@ class MemorySource final : public content::BlobStore, public Registries {
                                                  const std::optional<RangeSpec>& range) override {
     if (const auto* url = dynamic_cast<const UrlOrigin*>(blob.origin.get()))
       last_request.from_url = url->source();
-    last_request.size_only = blob.policy.size_only;
+    last_request.size_only = blob.policy.kind == content::ReadKind::size;
     last_request.policy = blob.policy;
     last_range = range ? range->to_string() : std::string();
     const auto found = blobs.find(blob.digest);
     return std::make_unique<Reader>(*this, found == blobs.end() ? nullptr : &found->second,
-                                    blob.policy.needs_copy);
+                                    blob.policy.delivery == content::Delivery::memory);
   }
   [[nodiscard]] std::unique_ptr<BlobReader> pass_through(
       std::shared_ptr<const content::Origin> origin, content::Protocol,

@@ -52,7 +52,7 @@ asio::awaitable<ReadOutcome> read_from(content::BlobStore* store, BlobRef blob, 
   outcome.info = *info;
   outcome.is_complete_file = reader->complete_file_descriptor().has_value();
   const auto wanted = mirror::resolve_range(range.value_or(mirror::RangeSpec{}), info->size);
-  while (!blob.policy.size_only && !outcome.error && outcome.bytes.size() < wanted->size()) {
+  while (blob.policy.kind != content::ReadKind::size && !outcome.error && outcome.bytes.size() < wanted->size()) {
     const mirror::ByteRange rest{wanted->first + outcome.bytes.size(), wanted->last};
     const auto part = co_await reader->next(rest, deadline);
     outcome.error = part.error();
@@ -83,7 +83,7 @@ TEST_SUITE("node/content_driver") {
     ToyServer server(100'000);
     TestCluster cluster(1);
     BlobRef sized = toy_blob(server);
-    sized.policy.size_only = true;
+    sized.policy.kind = content::ReadKind::size;
     CHECK(read_blob(cluster, sized).info.size == 100'000);
     CHECK(server.head_count == 1);
     CHECK(server.get_count == 0);
@@ -106,9 +106,9 @@ TEST_SUITE("node/content_driver") {
     BlobRef approved = toy_blob(server);
     approved.is_approved = true;
     CHECK(node::test::wait_until([&] { return read_blob(cluster, approved).is_complete_file; }));
-    for (const bool size_only : {false, true}) {
+    for (const auto kind : {content::ReadKind::whole, content::ReadKind::size}) {
       BlobRef unchecked = toy_blob(server);
-      unchecked.policy.size_only = size_only;
+      unchecked.policy.kind = kind;
       CHECK(read_blob(cluster, unchecked).error == MirrorError::no_credential);
     }
     CHECK(server.get_count == 1);
@@ -132,10 +132,10 @@ TEST_SUITE("node/content_driver") {
     ToyServer server(100'000);
     TestCluster cluster(1, mirror_with(&node::Config::Mirror::on_miss, "not_found"));
     BlobRef blob = toy_blob(server);
-    blob.policy.can_fall_back = true;
+    blob.policy.client = content::ReadClient::falls_back;
     CHECK(read_blob(cluster, blob).error == MirrorError::not_found);
     CHECK(server.get_count == 0);
-    blob.policy.can_fall_back = false;
+    blob.policy.client = content::ReadClient::dependent;
     for (int round = 0; round < 2; ++round) CHECK((read_blob(cluster, blob).bytes == server.bytes));
     CHECK(server.get_count == 2);
   }
@@ -144,8 +144,7 @@ TEST_SUITE("node/content_driver") {
     ToyServer server(100'000);
     TestCluster cluster(1, mirror_with(&node::Config::Mirror::lazy_reads, "upstream"));
     BlobRef blob = toy_blob(server);
-    blob.policy.lazy = true;
-    blob.policy.hold_tail = false;
+    blob.policy.kind = content::ReadKind::container;
     const ReadOutcome outcome = read_blob(cluster, blob, mirror::parse_range("bytes=10-19"));
     CHECK(outcome.bytes == server.bytes.substr(10, 10));
     CHECK_FALSE(outcome.is_in_file);  // a swarm reader would serve from its file

@@ -9,6 +9,7 @@ unit_programs += {'node': {'sources': files(
   'blobs/payload_driver_test.cpp',
   'blobs/read_activity_test.cpp',
   'blobs/read_cursor_test.cpp',
+  'blobs/read_planner_test.cpp',
   'blobs/stream_memory_test.cpp',
   'blobs/swarm_progress_test.cpp',
   'blobs/swarm_reader_driver_test.cpp',

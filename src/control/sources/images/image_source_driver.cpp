@@ -36,8 +36,8 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
   JobStep resolve(JobVersion* version) override {
     const WarmOptions& options = job_.options;
     Result<mirror::ImageRoot> root = MirrorError::unavailable;
-    if (!options.is_offline || walk_.image().is_by_digest()) root = co_await walk_.resolve();
-    if (!root) root = stored_root(root.error());
+    const std::function<JobStep()> attempt = [&] { return find_root(&root); };
+    static_cast<void>(co_await job_.blobs.persist(attempt));
     if (!root) co_return root_problem(root.error());
     const std::string digest = root->digest.to_string();
     if (root->is_last_known) {
@@ -113,6 +113,15 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     std::uint64_t size = 0;
   };
 
+  JobStep find_root(Result<mirror::ImageRoot>* root) {
+    const bool asks = !job_.options.is_offline || walk_.image().is_by_digest();
+    if (asks) *root = co_await walk_.resolve();
+    if (!*root) *root = stored_root(root->error());
+    if (*root || !asks) co_return std::nullopt;
+    co_return Trouble(walk_.image().registry + ": " + root->error().message(),
+                      retry_after_origin(root->error()));
+  }
+
   asio::awaitable<Result<std::string>> read_document(content::BlobRef blob,
                                                      std::uint64_t bytes_max) override {
     auto text = co_await job_.blobs.read_text(blob, bytes_max);
@@ -171,6 +180,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
   [[nodiscard]] static JobOutcome caller_refusal(boost::system::error_code error) {
     if (!error) return std::nullopt;
     Trouble trouble("the registry does not give it to this caller: " + error.message());
+    if (error != MirrorError::rejected) trouble.retry = retry_after_origin(error);
     trouble.error = error;
     return trouble;
   }
@@ -180,7 +190,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     JobOutcome outcome;
     if (!is_cacheable(digest) || (wanted->is_optional && !job_.deps.store.known(digest))) {
       content::BlobRef probe = wanted->blob;
-      probe.policy.size_only = true;
+      probe.policy.kind = content::ReadKind::size;
       const auto opened = co_await job_.blobs.open(probe);
       if (!opened) outcome = Trouble(opened.error());
     }
@@ -190,7 +200,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     outcome->problem = mirror::explain_error(outcome->error, mirror::OciSubject::blob,
                                              registries_.credential_problem());
     if (outcome->error == MirrorError::not_found || mirror::is_unauthorized(outcome->error))
-      outcome->retry = Trouble::Retry::never;
+      outcome->retry = Trouble::Retry::once;
     co_return outcome;
   }
 

@@ -63,7 +63,7 @@ class ImageUnpinning final : public CacheJob,
   asio::awaitable<Result<std::string>> read_document(content::BlobRef blob,
                                                      std::uint64_t bytes_max) override {
     remove_bare_pin(blob.digest);
-    blob.policy.needs_copy = true;
+    blob.policy.delivery = content::Delivery::memory;
     const auto deadline = std::chrono::steady_clock::now() + warm_stall_time_max;
     const auto reader = deps_.store.open(blob, std::nullopt);
     const auto info = co_await reader->open(deadline);

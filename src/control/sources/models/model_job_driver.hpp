@@ -38,6 +38,7 @@ struct ListedModel {
   bool is_last_known = false;  ///< the Hub has not confirmed the commit
   bool is_not_found = false;
   bool lacks_folder = false;  ///< by the Hub's last answer
+  JobOutcome trouble;         ///< likewise
 };
 
 // These two ask what huggingface_hub's snapshot_download asks, so that the cluster shares the
@@ -56,8 +57,8 @@ struct ListedModel {
                                                                    const ModelRequest* request,
                                                                    ListedModel* listed);
 
-/// Why an answer of the Hub is of no use; empty for a 200.
-[[nodiscard]] std::string hub_problem(const Result<mirror::HubAnswer>& answer,
+/// Why an answer of the Hub is of no use; nullopt for a 200.
+[[nodiscard]] JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer,
                                       const mirror::HubRoute& route, const ModelJobDeps& deps,
                                       const mirror::HubCaller& caller);
 

@@ -61,7 +61,8 @@ asio::awaitable<mirror::FileResult<mirror::HubDocument>> read_model_document(
   if (!answer) is_stored = co_await wait_for_stored_listing(deps, request);
   if (!answer && is_stored)
     answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
-  std::string problem = hub_problem(answer, route, *deps, request->caller);
+  listed->trouble = hub_trouble(answer, route, *deps, request->caller);
+  std::string problem = listed->trouble ? listed->trouble->problem : "";
   listed->lacks_folder = answer && answer->record.status == 404;
   if (answer && is_info) {
     listed->is_last_known = answer->is_last_known && !mirror::is_commit(route.revision);
@@ -215,16 +216,22 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
   co_return "";
 }
 
-std::string hub_problem(const Result<mirror::HubAnswer>& answer, const mirror::HubRoute& route,
-                        const ModelJobDeps& deps, const mirror::HubCaller& caller) {
+JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer, const mirror::HubRoute& route,
+                       const ModelJobDeps& deps, const mirror::HubCaller& caller) {
+  const mirror::HubEndpoint& hub = deps.hub.endpoint();
   if (!answer && caller.is_offline) return std::string(unpinned_problem);
-  if (!answer) return deps.hub.endpoint().url() + ": " + answer.error().message();
+  if (!answer)
+    return Trouble(hub.url() + ": " + answer.error().message(), retry_after_origin(answer.error()));
   const unsigned status = answer->record.status;
-  if (status == 200) return {};
-  std::string message = mirror::hub_refusal_message(answer->record, route);
-  if (!caller.authorization.empty() || (status != 401 && status != 403)) return message;
-  return message + (caller.is_clients ? "; no HF_TOKEN was given"
-                                      : "; this node has no token in huggingface.token_file");
+  if (status == 200) return std::nullopt;
+  Trouble trouble(mirror::hub_refusal_message(answer->record, route));
+  if (status == 429 || status >= 500) trouble.retry = Trouble::Retry::passing;
+  if (status == 429) trouble.pause = hub.pause_left(caller.quota_of(route.target()));
+  if (caller.authorization.empty() && (status == 401 || status == 403)) {
+    trouble.problem += caller.is_clients ? "; no HF_TOKEN was given"
+                                         : "; this node has no token in huggingface.token_file";
+  }
+  return trouble;
 }
 
 }  // namespace waggle::node

@@ -34,17 +34,18 @@ class ModelSource final : public JobSource {
   JobStep resolve(JobVersion* version) override {
     std::string problem;
     if (import_) problem = co_await import_->check();
-    if (problem.empty()) problem = co_await resolve_model(&deps_, &request_, &listed_);
-    if (listed_.is_not_found) job_.progress.note_not_found();
     if (!problem.empty()) co_return problem;
+    JobOutcome outcome = co_await list(resolve_model);
+    if (listed_.is_not_found) job_.progress.note_not_found();
+    if (outcome) co_return outcome;
     if (!request_.is_further) job_.progress.set_commit(commit());
     if (listed_.is_last_known)
       job_.warn_last_known(request_.model.repository + "@" + commit(), "the Hub");
     version->outline = snapshots_.outline(listed_.listing);
     if (!job_.options.to) version->snapshot = co_await take_stored(&version->outline);
     if (version->snapshot) co_return std::nullopt;
-    problem = co_await list_model_files(&deps_, &request_, &listed_);
-    if (!problem.empty()) co_return problem;
+    outcome = co_await list(list_model_files);
+    if (outcome) co_return outcome;
     // Largest first: the link is busy from the start, and all nodes want the same files at once.
     std::ranges::sort(listed_.files, [](const auto& a, const auto& b) {
       return std::tie(b.size, a.path) < std::tie(a.size, b.path);
@@ -99,10 +100,23 @@ class ModelSource final : public JobSource {
  private:
   [[nodiscard]] JobOutcome trouble_of(const Result<mirror::HubAnswer>& answer,
                                       const mirror::HubRoute& route) const {
-    JobOutcome outcome = trouble_if(hub_problem(answer, route, deps_, request_.caller));
-    const bool may_pass = answer ? answer->record.status >= 500 : !request_.caller.is_offline;
-    if (outcome && may_pass) outcome->retry = Trouble::Retry::later;
-    return outcome;
+    return hub_trouble(answer, route, deps_, request_.caller);
+  }
+
+  using Listing = asio::awaitable<std::string> (*)(const ModelJobDeps*, const ModelRequest*,
+                                                   ListedModel*);
+
+  JobStep list_once(Listing listing) {
+    listed_.trouble.reset();
+    std::string problem = co_await listing(&deps_, &request_, &listed_);
+    if (problem.empty()) co_return std::nullopt;
+    Trouble trouble = listed_.trouble.value_or(Trouble(problem));
+    trouble.problem = std::move(problem);
+    co_return trouble;
+  }
+
+  JobStep list(Listing listing) {
+    return job_.blobs.persist([this, listing] { return list_once(listing); });
   }
 
   using Answer = Result<mirror::HubAnswer>;
@@ -221,6 +235,8 @@ class ModelSource final : public JobSource {
     JobOutcome outcome = co_await fetch->read(blob);
     if (!outcome || !outcome->error) co_return outcome;
     if (job_.options.is_offline) co_return std::string(unpinned_problem);
+    // The Hub has just approved the file, so it is its storage that refuses.
+    if (outcome->retry == Trouble::Retry::once) outcome->retry = Trouble::Retry::later;
     outcome->pause = deps_.hub.endpoint().pause_left(request_.caller.scope());
     co_return about(deps_.hub.endpoint().url(), outcome);
   }

@@ -18,8 +18,10 @@ constexpr const char* objects_refused_problem =
 
 Trouble trouble_of(const mirror::s3::Error& error) {
   const bool may_pass = error.status >= 500 && error.code != "NotShareable";
-  return {error.code + ": " + error.message,
-          may_pass ? Trouble::Retry::later : Trouble::Retry::never};
+  Trouble trouble(error.code + ": " + error.message);
+  if (may_pass) trouble.retry = error.is_passing ? Trouble::Retry::passing : Trouble::Retry::later;
+  if (error.status == 403 || error.status == 404) trouble.retry = Trouble::Retry::once;
+  return trouble;
 }
 
 }  // namespace
@@ -28,7 +30,8 @@ JobStep ObjectListing::list() {
   if (name().is_url()) {
     objects_.push_back({"", name().file_name(), 0, ""});
   } else {
-    JobOutcome outcome = co_await read_pages();
+    const std::function<JobStep()> attempt = [this] { return read_pages(); };
+    JobOutcome outcome = co_await job_.blobs.persist(attempt);
     // The node's listing must tell a caller nothing about the bucket, not even sizes.
     if (outcome && request_.reader)
       co_return std::string("nothing matches, or ") + objects_refused_problem;
@@ -45,7 +48,7 @@ JobStep ObjectListing::list() {
       co_await ask(objects_.data(), mirror::s3::ReadPurpose::keep, begins_read, &sized_.emplace());
   if (outcome) sized_.reset();
   // The job's attempts ask again.
-  if (outcome && outcome->retry == Trouble::Retry::later) co_return std::nullopt;
+  if (outcome && (outcome->retry == Trouble::Retry::later || outcome->retry == Trouble::Retry::passing)) co_return std::nullopt;
   co_return about(name().is_url() ? "" : mirror::quote_name(objects_.front().key), outcome);
 }
 

@@ -295,7 +295,11 @@ class ObjectsSource final : public JobSource {
         job_.blobs.adopt(reading->opened.read({begin, end - 1}, on_piece));
     body->set_prefetch(!job_.options.is_awaited());
     const JobBlobs::Sink sink = std::bind_front(take_part, &reading->fetch, joined);
-    if (auto trouble = co_await job_.blobs.drain(body, begin, end, sink)) co_return trouble;
+    if (auto trouble = co_await job_.blobs.drain(body, begin, end, sink)) {
+      const bool has_server = reading->opened.version.source != nullptr;
+      if (has_server && mirror::is_passing(trouble->error)) trouble->retry = Trouble::Retry::passing;
+      co_return trouble;
+    }
     // The listener learns of the last piece in the call after its last byte.
     const mirror::ByteRange nothing{end, end - 1};
     const auto last = co_await body->next(nothing, content::no_deadline);

@@ -68,6 +68,10 @@ void FilePass::start(const asio::any_io_executor& executor) {
   spawn(executor, run(shared_from_this()));
 }
 
+void FilePass::cancel() {
+  if (reader_) reader_->cancel();
+}
+
 void FilePass::stop() {
   if (!error_ && !is_proven()) error_ = MirrorError::canceled;
   reader_.reset();
@@ -80,7 +84,7 @@ bool FilePass::is_proven() const { return chain_.size() == xet_term_count(size_)
 TermParts FilePass::take(std::uint64_t term) {
   taken_.insert(term);
   taken_at_ = steady_now();
-  is_skipping_ = false;
+  is_skipping_ = is_doubted_ = false;
   deps_.waits.notify();
   return keeps(term) ? kept_.at(term) : nullptr;
 }

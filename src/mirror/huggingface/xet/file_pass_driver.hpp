@@ -25,7 +25,10 @@ using TermParts = std::shared_ptr<const content::HeldParts>;
 /// Owned by a shared_ptr. All calls on the node's thread.
 class FilePass : public std::enable_shared_from_this<FilePass> {
  public:
-  /// A pass ends when no client has asked for a term of its repository for this long.
+  /// A pass ends when no client has waited or asked for a term of its repository for this long.
+  static constexpr Duration unwanted_after = std::chrono::seconds(2);
+  /// The same if it keeps terms in memory: it reads only a little ahead, and would have to fetch
+  /// them again.
   static constexpr Duration idle_max = std::chrono::seconds(30);
 
   struct Deps {
@@ -41,6 +44,8 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   /// @pre blob.size > 0
   FilePass(Deps deps, content::BlobRef blob);
   void start(const boost::asio::any_io_executor& executor);
+  /// Ends the read with MirrorError::canceled.
+  void cancel();
   /// Destroys the reader, which must not outlive the store.
   void stop();
 
@@ -50,8 +55,17 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   [[nodiscard]] bool keeps(std::uint64_t term) const { return kept_.contains(term); }
   /// A client has few requests open, so its request for this file may be queued behind that one.
   void note_request(const std::string& repository) {
-    if (is_reading() && repository == deps_.repository) asked_at_ = steady_now();
+    if (is_reading() && repository == deps_.repository && !is_doubted_) asked_at_ = steady_now();
   }
+  void note_own_request() {
+    asked_at_ = steady_now();
+    is_doubted_ = false;
+  }
+  /// A client has left while it waited. Only a request for this very file shows that it was another.
+  void note_departure(const std::string& repository) {
+    is_doubted_ = is_doubted_ || repository == deps_.repository;
+  }
+  [[nodiscard]] const std::string& repository() const { return deps_.repository; }
   /// Null if it no longer keeps the term.
   [[nodiscard]] TermParts take(std::uint64_t term);
 
@@ -60,7 +74,8 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   [[nodiscard]] bool is_proven() const;
   [[nodiscard]] bool is_reading() const { return reader_ != nullptr; }
   [[nodiscard]] bool is_idle() const {
-    return !has_waiters() && steady_now() - std::max(taken_at_, asked_at_) >= idle_max;
+    const Duration time = in_memory_.empty() || is_doubted_ ? unwanted_after : idle_max;
+    return !has_waiters() && steady_now() - std::max(taken_at_, asked_at_) >= time;
   }
   [[nodiscard]] boost::system::error_code error() const { return error_; }
   /// The error is, or may be, that the bytes have failed their digest.
@@ -84,6 +99,7 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
   std::shared_ptr<int> waiters_ = std::make_shared<int>();
   TimePoint taken_at_ = steady_now();
   TimePoint asked_at_{};
+  bool is_doubted_ = false;
   bool is_skipping_ = false;  ///< the clients only wait for later terms
   boost::system::error_code error_;
   bool is_wrong_ = false;

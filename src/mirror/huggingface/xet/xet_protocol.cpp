@@ -110,13 +110,12 @@ std::string xet_chunk_header(std::uint64_t bytes) {
 std::string XetPlan::to_json() const {
   using Json = nlohmann::json;
   WAGGLE_ASSERT(range.first <= range.last && range.last < file_size);
-  const std::string salt = sha256_of(as_bytes(grant)).hex();
   Json terms = Json::array();
   Json xorbs = Json::object();
   const std::uint64_t first = term_at(range.first, file_size);
   for (std::uint64_t term = first; term <= term_at(range.last, file_size); ++term) {
     const std::uint64_t size = xet_term_range(term, file_size).size();
-    const std::string id = sha256_of(as_bytes(salt + std::to_string(term))).hex();
+    const std::string id = sha256_of(as_bytes(salt + " " + std::to_string(term))).hex();
     const Json chunks = {{"start", 0}, {"end", xet_chunk_count(size)}};
     const Json bytes = {{"start", 0}, {"end", xet_framed_size(size) - 1}};
     terms.push_back({{"hash", id}, {"unpacked_length", size}, {"range", chunks}});

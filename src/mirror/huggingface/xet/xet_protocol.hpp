@@ -53,8 +53,10 @@ struct XetPlan {
   std::uint64_t file_size = 0;
   ByteRange range;
   std::string store_url;
-  /// The xorb ids follow from it, so a client's chunk cache never mixes two plans.
   std::string grant;
+  /// The xorb ids follow from it. hf_xet 1.2 needs the same ones when it renews a URL, and keeps
+  /// chunks under them.
+  std::string salt{};
 
   /// @pre range.last < file_size
   [[nodiscard]] std::string to_json() const;

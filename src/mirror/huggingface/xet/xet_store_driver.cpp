@@ -2,6 +2,7 @@
 #include "mirror/huggingface/xet/xet_store_driver.hpp"
 
 #include "base/files/json_text.hpp"
+#include "base/retries.hpp"
 #include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
@@ -80,6 +81,17 @@ class XetStore::Exchange final : private HubReply {
   }
 
  private:
+  /// The Hub's own store would not need these answers, so the client must not fail with them.
+  asio::awaitable<std::optional<XetFiles::Found>> find_file(std::string id) {
+    for (Retries retries({});;) {
+      auto found = co_await xet_.files_.find(route_, caller_, id);
+      const bool may_pass = found && !found->described && is_passing(found->described.error());
+      const auto delay = may_pass ? retries.after(steady_now(), Setback::passing) : std::nullopt;
+      if (!delay || exchange_.client_gone()) co_return found;
+      co_await sleep_for(*delay);
+    }
+  }
+
   asio::awaitable<void> serve_token() {
     const XetOffer offer = xet_.possible_offer(exchange_.request(), config_, false);
     if (offer.url.empty()) co_return;
@@ -89,7 +101,7 @@ class XetStore::Exchange final : private HubReply {
       const auto asked = co_await hub_.endpoint().ask("GET", xet_token_target(route_), caller_);
       if (asked && asked->head.status < 500 && asked->head.status != 429) co_return;
     }
-    const auto probe = co_await xet_.files_.find(route_, caller_, "");
+    const auto probe = co_await find_file("");
     if (!probe) co_return;
     if (!probe->described || probe->described->record.status != 200)
       co_return co_await pass_on_refusal(probe->described);
@@ -116,7 +128,7 @@ class XetStore::Exchange final : private HubReply {
         grant_.is_expired(unix_now_ms()))
       co_return co_await refuse(
           401, {}, "waggle: the xet token is invalid or has expired; start the download again");
-    const auto found = co_await xet_.files_.find(route_, caller_, request_.file_id);
+    const auto found = co_await find_file(request_.file_id);
     if (!found) co_return co_await relay_plan();
     if (!found->described || found->described->record.status != 200)
       co_return co_await pass_on_refusal(found->described);
@@ -146,7 +158,7 @@ class XetStore::Exchange final : private HubReply {
     if (file_.digest && range->first == 0)
       xet_.terms_.prepare(grant_, hub_.lfs_file(route_, caller_, file_));
     const std::string url = std::exchange(grant_.store_url, {});
-    const XetPlan plan{request_.version, file_.size, *range, url, seal()};
+    const XetPlan plan{request_.version, file_.size, *range, url, seal(), xet_.terms_.salt_of(grant_)};
     co_await respond(200, content_headers(), plan.to_json());
   }
 
@@ -189,8 +201,15 @@ class XetStore::Exchange final : private HubReply {
       co_return co_await refuse(403, {}, "waggle: the URL is invalid; ask for a new plan");
     // Before the expiry: with a renewed URL, the client would keep its wrong terms.
     if (xet_.terms_.is_revoked(grant_)) co_return co_await refuse_wrong_file();
-    if (grant_.is_expired(unix_now_ms()) || hub_.listings().is_refused(route_, caller_.scope()))
+    if (grant_.is_expired(unix_now_ms()))
       co_return co_await refuse(403, {}, "waggle: the URL has expired; ask for a new plan");
+    if (hub_.listings().is_refused(route_, caller_.scope())) {
+      const auto described = co_await hub_.describe(route_, caller_, hub_patience);
+      if (!described) co_return co_await fail(described.error());
+      if (described->record.status == 429) co_return co_await pass_on_refusal(described);
+      if (described->record.status != 200)
+        co_return co_await refuse(403, {}, "waggle: the Hub has refused this token");
+    }
     if (request_.term >= xet_term_count(file_.size))
       co_return co_await refuse(404, {}, "waggle: the file has no such term");
     const std::uint64_t size = xet_framed_size(xet_term_range(request_.term, file_.size).size());
@@ -201,9 +220,15 @@ class XetStore::Exchange final : private HubReply {
     if (exchange_.request().is_head()) co_return begin(size, range);
     const auto term = co_await read_term();
     if (!term && term.error() == MirrorError::rejected) co_return co_await refuse_wrong_file();
-    if (!term && (is_unauthorized(term.error()) || term.error() == MirrorError::not_found))
-      co_return co_await refuse(
-          404, {}, "waggle: the Hub does not deliver this file: " + term.error().message());
+    if (!term && (is_unauthorized(term.error()) || term.error() == MirrorError::not_found)) {
+      // While the Hub approves, the refusal is its storage's, and may pass.
+      const auto described = co_await hub_.refresh(route_, caller_, hub_patience);
+      const bool is_final = described && described->record.status != 200 &&
+                            described->record.status != 429;
+      co_return co_await refuse(is_final ? 404 : 503, {},
+                                "waggle: the Hub does not deliver this file: " +
+                                    term.error().message());
+    }
     if (!term) co_return co_await fail(term.error());
     served_.source = term->parts->parts().front().source;
     note_first_byte();

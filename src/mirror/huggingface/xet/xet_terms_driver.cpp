@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <set>
 #include <utility>
 
 namespace waggle::mirror {
@@ -70,8 +71,43 @@ content::Async<std::uint64_t> XetTerms::stamp_plan(XetGrant grant, std::uint64_t
 }
 
 void XetTerms::prepare(const XetGrant& grant, const content::BlobRef& blob) {
-  if (deps_.store.can_store() && !is_local(blob.digest) && !find_pass(xet_file_key(grant)))
-    start_pass(grant, blob);
+  if (const Pass pass = find_pass(xet_file_key(grant))) return pass->note_own_request();
+  if (deps_.store.can_store() && !is_local(blob.digest)) start_pass(grant, blob);
+}
+
+std::string XetTerms::salt_of(const XetGrant& grant) {
+  const std::string file = xet_file_key(grant);
+  // A file without a sha256 has no entity tag.
+  const std::string key = file + grant.file.xet_id.value_or("");
+  if (!grant.file.digest || early_.may_be_early(file, grant.issued_ms)) {
+    if (salts_.size() >= EarlyTerms::files_max && !salts_.contains(file)) salts_.clear();
+    salts_.try_emplace(file, grant.issued_ms);
+  }
+  const auto own = salts_.find(file);
+  if (own == salts_.end()) return key;
+  if (early_.is_revoked(file, own->second) ||
+      own->second + EarlyTerms::remembered_ms <= grant.issued_ms)
+    own->second = grant.issued_ms;
+  return key + deps_.store.holder_name() + std::to_string(own->second);
+}
+
+void XetTerms::watch_passes() {
+  std::set<std::string> awaited;
+  for (const auto& [key, pass] : passes_) {
+    if (pass->has_waiters()) awaited.insert(pass->repository());
+  }
+  is_watching_ = false;
+  for (const auto& [key, pass] : passes_) {
+    if (!pass->is_reading() || pass->is_proven()) continue;
+    if (awaited.contains(pass->repository())) pass->note_request(pass->repository());
+    if (pass->is_idle()) pass->cancel();
+    is_watching_ = true;
+  }
+  if (!is_watching_) return;
+  watch_timer_.expires_after(std::chrono::milliseconds(250));
+  on_timer(watch_timer_, [this](boost::system::error_code canceled) {
+    if (!canceled) watch_passes();
+  });
 }
 
 bool XetTerms::is_revoked(const XetGrant& grant) const {
@@ -118,10 +154,15 @@ content::Async<XetTerms::Term> XetTerms::take_from(HttpExchange* client, XetGran
            (is_home && early_.may_be_early(key, grant.issued_ms) && mark(key, pass->chain(), term));
   };
   auto waiter = pass->add_waiter();
+  client->park();
   client->on_client_gone([this] { waits_.notify(); });
   const bool is_in_time = co_await waits_.until(is_ready, patience);
   waiter.reset();
-  if (client->client_gone()) co_return MirrorError::canceled;
+  pass->note_own_request();
+  if (client->client_gone()) {
+    for (const auto& other : passes_) other.second->note_departure(pass->repository());
+    co_return MirrorError::canceled;
+  }
   if (!is_in_time) co_return MirrorError::timeout;
   if (pass->is_wrong()) co_return MirrorError::rejected;
   if (pass->error()) co_return pass->error();
@@ -140,7 +181,7 @@ content::Async<XetTerms::Term> XetTerms::read_alone(HttpExchange* client, conten
                                                     std::uint64_t term) {
   const ByteRange range = xet_term_range(term, blob.size.value_or(0));
   const RangeSpec spec{RangeSpec::Kind::closed, range.first, range.last, 0};
-  blob.policy.hold_tail = false;
+  blob.policy.kind = content::ReadKind::part;
   return gather(client, deps_.store.open(blob, spec), range);
 }
 
@@ -207,6 +248,7 @@ XetTerms::Pass XetTerms::start_pass(const XetGrant& grant, const content::BlobRe
                                                 on_end, grant.route.typed_repository()},
                                  blob);
   pass->start(deps_.executor);
+  if (!is_watching_) watch_passes();
   return pass;
 }
 

@@ -48,6 +48,9 @@ class XetTerms {
   /// Begins to fetch a file whose terms will be asked for. Clients ask for a few at a time, each in
   /// another order, whereas nodes share a download best if they all begin it together.
   void prepare(const XetGrant& grant, const content::BlobRef& blob);
+  /// See XetPlan::salt. It is the same in all plans of a file, until a client may have wrong chunks
+  /// under it. @param grant  after stamp_plan()
+  [[nodiscard]] std::string salt_of(const XetGrant& grant);
   [[nodiscard]] bool is_revoked(const XetGrant& grant) const;
   /// MirrorError::rejected: the file has had wrong bytes. @param client  the wait ends if it leaves
   [[nodiscard]] content::Async<Term> get(HttpExchange* client, XetGrant grant,
@@ -67,6 +70,8 @@ class XetTerms {
   content::Async<Term> read_alone(HttpExchange* client, content::BlobRef blob, std::uint64_t term);
   content::Async<Term> take_from(HttpExchange* client, XetGrant grant, Pass pass,
                                  std::uint64_t term);
+  /// Runs while passes read, and stops those that no client wants any more.
+  void watch_passes();
   /// True once the term is marked on disk, which this call begins.
   [[nodiscard]] bool mark(const std::string& key, TermChain chain, std::uint64_t term);
   void settle(const std::string& key, TermChain proven);
@@ -80,6 +85,9 @@ class XetTerms {
   bool is_saving_ = false;
   bool has_changed_ = false;
   std::map<std::string, Pass> passes_;
+  boost::asio::steady_timer watch_timer_{deps_.executor};
+  bool is_watching_ = false;
+  std::map<std::string, std::uint64_t> salts_;  ///< of the files whose terms may leave unproven
   TimePoint swept_at_{};
   std::shared_ptr<std::uint64_t> gathered_bytes_ = std::make_shared<std::uint64_t>(0);
 };

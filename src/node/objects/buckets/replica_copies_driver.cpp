@@ -86,7 +86,7 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
   copy.reader = store_.open(
-      mirror::blob_of_holders(piece.digest, piece.size, {.is_prefetch = copy.is_repair}),
+      mirror::blob_of_holders(piece.digest, piece.size, {.urgency = content::urgency_of(copy.is_repair, false)}),
       std::nullopt);
   copy.reader->start<void>(timer_.get_executor(), download(&copy), [this, id](Result<void> result) {
     post(id, [this, id, result](Copy& same) { download_ended(id, same, result.error()); });

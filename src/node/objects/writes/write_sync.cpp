@@ -46,8 +46,8 @@ WriteSync::WriteSync(Config config, TimePoint now, std::uint64_t unix_ms,
       leases_(log_, config_.writer, page_ids_max_ / 2, outbox_) {
   has_history_ = file && journal_.replay(*file, log_, freshness_, addresses_);
   if (file && !has_history_) freshness_.raise_floor(std::nullopt, freshness_.mark_time(now));
-  may_lack_entries_ = has_history_ && (addresses_.empty() || config_.has_rebooted) &&
-                      !config_.is_journal_reliable && !journal_.was_closed();
+  may_lack_entries_ = has_history_ && !config_.is_journal_reliable &&
+                      (config_.may_miss_a_run || (addresses_.empty() && !journal_.was_closed()));
   for (const auto& [member, address] : addresses_) missing_[member] = now;
   freshness_.set_gap(freshness_.mark_time(now));
 }

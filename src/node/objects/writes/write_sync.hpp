@@ -64,8 +64,8 @@ class WriteSync {
     std::size_t entries_max = WriteLog::usual_entries_max;
     /// False if a disk may have failed to take entries that the node acknowledged.
     bool is_journal_reliable = true;
-    /// True if the machine has started since the journal was last written.
-    bool has_rebooted = false;
+    /// True if a run may have come and gone since the journal was last written.
+    bool may_miss_a_run = false;
   };
 
   /// @param file  the journal; nullopt if the node has never written one
@@ -95,6 +95,8 @@ class WriteSync {
   /// nullopt for 0, and for a time in the future, as an older release may have stored.
   [[nodiscard]] std::optional<TimePoint> from_disk(TimePoint now, std::uint64_t node_ms) const;
   /// As WriteJournal::snapshot().
+  /// True until the node has made up for what its journal may lack.
+  [[nodiscard]] bool may_lack_entries() const { return may_lack_entries_; }
   [[nodiscard]] Bytes snapshot();
 
  private:

@@ -1,4 +1,5 @@
 // A journal that cannot be written is emptied, which tells the next run that it has lost entries.
+// On a read-only disk that fails too, so the node also leaves a mark in memory.
 #include "node/objects/writes/write_sync_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -13,6 +14,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace waggle::node {
 namespace {
@@ -20,11 +22,25 @@ namespace {
 constexpr std::size_t write_journal_bytes_max = 128 * limits::MiB;
 constexpr Duration write_journal_wait_max = std::chrono::milliseconds(500);
 
-bool is_from_earlier_boot(const std::string& path) {
+constexpr const char* volatile_directory = "/dev/shm";
+
+std::string unwritten_mark_of(const NodeId& node) {
+  return std::string(volatile_directory) + "/waggle-unwritten-" + node.to_string();
+}
+
+/// The mark is lost in a reboot, and with a container.
+bool may_miss_a_run(const std::string& journal, const NodeId& node) {
   struct stat status {};
   timespec uptime{};
-  return ::stat(path.c_str(), &status) == 0 && ::clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
-         std::cmp_less(status.st_mtime + uptime.tv_sec, unix_now_ms() / 1000);
+  if (::stat(journal.c_str(), &status) != 0 || ::clock_gettime(CLOCK_BOOTTIME, &uptime) != 0)
+    return false;
+  struct statx directory {};
+  const bool is_newer = ::statx(AT_FDCWD, volatile_directory, 0, STATX_BTIME, &directory) == 0 &&
+                        (directory.stx_mask & STATX_BTIME) != 0 &&
+                        directory.stx_btime.tv_sec > status.st_mtime;
+  return is_newer || std::cmp_less(status.st_mtime + uptime.tv_sec, unix_now_ms() / 1000) ||
+         ::access(volatile_directory, W_OK) != 0 ||
+         ::access(unwritten_mark_of(node).c_str(), F_OK) == 0;
 }
 
 std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor, Journal& journal) {
@@ -35,7 +51,7 @@ std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor, Journ
       make_writer_id(unix_now_ms(), std::uniform_int_distribution<std::uint64_t>()(random)),
       gossip.app_payload_bytes_max(), [&gossip] { return WriteMembers::of(gossip); }};
   config.is_journal_reliable = false;
-  config.has_rebooted = is_from_earlier_boot(journal.path());
+  config.may_miss_a_run = may_miss_a_run(journal.path(), distributor.self());
   std::unique_ptr<WriteSync> sync;
   const auto open = [&](std::optional<ByteView> file) {
     sync = std::make_unique<WriteSync>(config, steady_now(), unix_now_ms(), file);
@@ -94,6 +110,10 @@ boost::asio::awaitable<void> WriteSyncDriver::announce(std::vector<content::Subj
 
 boost::asio::awaitable<void> WriteSyncDriver::await_passed(std::uint64_t count) {
   co_await journal_.await_written(write_journal_wait_max);
+  if (journal_.is_failing()) {
+    const Descriptor mark(::open(unwritten_mark_of(core_.distributor().self()).c_str(),
+                                 O_RDONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
+  }
   if (sync_->passed_count() >= count) co_return;
   mirror::CallbackGate<void> gate(executor_);
   waiting_.emplace(count, gate.callback());
@@ -139,6 +159,8 @@ void WriteSyncDriver::close() {
   sync_->journal().add_end();
   store_frames();
   is_closed_ = true;
+  if (sync_->is_active() && !journal_.is_failing() && !sync_->may_lack_entries())
+    ::unlink(unwritten_mark_of(core_.distributor().self()).c_str());
 }
 
 JournalSnapshot WriteSyncDriver::snapshot() {

@@ -150,15 +150,15 @@ TEST_SUITE("mirror/oci_driver") {
     TestClient client(node.endpoint);
     const auto holds_tail = [&](const char* headers) {
       (void)client.get(target, headers);
-      return node.source.last_request.policy.hold_tail;
+      return content::holds_tail(node.source.last_request.policy.kind);
     };
     CHECK(holds_tail(""));
     CHECK(holds_tail("Range: bytes=0-\r\n"));
     CHECK_FALSE(holds_tail("Range: bytes=1-\r\n"));
-    CHECK_FALSE(node.source.last_request.policy.lazy);
+    CHECK_FALSE(content::is_lazy(node.source.last_request.policy.kind));
     CHECK_FALSE(holds_tail("Range: bytes=-10\r\n"));
-    CHECK(node.source.last_request.policy.sparse);
-    CHECK(node.source.last_request.policy.can_fall_back);
+    CHECK(content::is_sparse(node.source.last_request.policy.kind));
+    CHECK(content::can_fall_back(node.source.last_request.policy.client));
   }
 
   TEST_CASE("If-Range heeds a range only for the same digest") {

@@ -67,13 +67,13 @@ TEST_SUITE("mirror/blobs_driver") {
     const content::ReadPolicy& policy = node.source.last_request.policy;
     TestClient client(node.endpoint);
     (void)client.get(target, range("bytes=0-9"));
-    CHECK(policy.lazy);
-    CHECK_FALSE(policy.hold_tail);
+    CHECK(content::is_lazy(policy.kind));
+    CHECK_FALSE(content::holds_tail(policy.kind));
     (void)client.get(target);
-    CHECK_FALSE(policy.lazy);
-    CHECK(policy.hold_tail);
+    CHECK_FALSE(content::is_lazy(policy.kind));
+    CHECK(content::holds_tail(policy.kind));
     CHECK(policy.protocol == content::Protocol::overlaybd);
-    CHECK_FALSE(policy.can_fall_back);
+    CHECK_FALSE(content::can_fall_back(policy.client));
   }
 
   TEST_CASE("a range is a 206 with exactly its bytes and the real total, never a 200") {

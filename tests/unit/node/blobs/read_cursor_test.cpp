@@ -12,9 +12,9 @@ namespace {
 
 constexpr std::uint64_t chunk_bytes = 256 * limits::KiB;
 constexpr std::uint64_t blob_bytes = 64 * chunk_bytes;
-constexpr content::ReadPolicy whole_body{.hold_tail = true};
-constexpr content::ReadPolicy resumed{.hold_tail = false};
-constexpr content::ReadPolicy lazy{.hold_tail = false, .lazy = true};
+constexpr content::ReadPolicy whole_body{.kind = content::ReadKind::whole};
+constexpr content::ReadPolicy resumed{.kind = content::ReadKind::part};
+constexpr content::ReadPolicy lazy{.kind = content::ReadKind::container_scan};
 
 SwarmProgress progress_with(std::uint32_t chunk_count, std::uint64_t size = blob_bytes) {
   SwarmProgress progress;

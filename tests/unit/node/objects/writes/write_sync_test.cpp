@@ -24,7 +24,7 @@ struct SyncRig {
   std::optional<std::size_t> left;
   bool has_one_address = false;
   bool are_journals_reliable = true;
-  bool has_rebooted = false;
+  bool may_miss_a_run = false;
   TimePoint now{1h};
   std::uint64_t unix_ms = 1'800'000'000'000;
   node::WriterId last_writer = UINT64_MAX / 2;
@@ -58,7 +58,7 @@ struct SyncRig {
     };
     node::WriteSync::Config config{id_of(index), ++last_writer, payload_bytes, members};
     config.is_journal_reliable = are_journals_reliable;
-    config.has_rebooted = has_rebooted;
+    config.may_miss_a_run = may_miss_a_run;
     nodes[index] = std::make_unique<node::WriteSync>(std::move(config), now, unix_ms, journal);
     nodes[index]->activate(now);
   }
@@ -151,7 +151,7 @@ TEST_SUITE("node/write_sync") {
          {std::tuple(1U, true, true), {1U, false, false}, {3U, false, true}}) {
       SyncRig rig(count);
       rig.are_journals_reliable = false;
-      rig.has_rebooted = count > 1;
+      rig.may_miss_a_run = count > 1;
       const auto record = rig.cache(0);
       Bytes file = rig.nodes[0]->snapshot();
       if (closes) rig.nodes[0]->journal().add_end();
@@ -162,20 +162,20 @@ TEST_SUITE("node/write_sync") {
     }
   }
 
-  TEST_CASE("after a reboot of all, one journal that was not closed outdates the records of all") {
-    for (const std::size_t unclosed : {0U, 1U, 2U, 3U}) {
+  TEST_CASE("after a restart of all, one node that may have run unseen outdates the records of all") {
+    for (const std::size_t unseen : {0U, 1U, 2U, 3U}) {
       SyncRig rig(3);
       rig.are_journals_reliable = false;
-      rig.has_rebooted = true;
       const auto record = rig.cache(1);
       for (std::size_t index = 0; index < 3; ++index) {
         Bytes file = rig.nodes[index]->snapshot();
-        if (index != unclosed) rig.nodes[index]->journal().add_end();
+        rig.nodes[index]->journal().add_end();
         append(file, rig.nodes[index]->journal().take_frames());
+        rig.may_miss_a_run = index == unseen;
         rig.start(index, file);
       }
       rig.run_for(3s);
-      CHECK(rig.judge(1, record) == (unclosed == 3 ? Verdict::fresh : Verdict::fallback));
+      CHECK(rig.judge(1, record) == (unseen == 3 ? Verdict::fresh : Verdict::fallback));
     }
   }
 
