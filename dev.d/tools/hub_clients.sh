@@ -21,6 +21,7 @@ if [ ! -x "$root/pip/bin/pip" ]; then python3 -m venv "$root/pip"; fi
 environment 0.36 'huggingface_hub==0.36.*'
 environment 1 'huggingface_hub==1.*'
 environment 2 'huggingface_hub==2.*' safetensors numpy
+environment xet-1.2 'huggingface_hub==1.2.*' 'hf_xet==1.2.0'
 if [ "${1:-}" = transformers ]; then environment transformers 'transformers==5.*'; fi
 if [ "${1:-}" = pyarrow ]; then environment pyarrow 'huggingface_hub==2.*' 'pyarrow==21.*'; fi
 

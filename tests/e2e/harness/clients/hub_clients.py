@@ -22,6 +22,7 @@ ENVIRONMENTS = os.path.join(ROOT, ".deps", "hub")  # made by dev.d/tools/hub_cli
 IS_SOAK = "WAGGLE_SOAK" in os.environ
 ALL_VERSIONS = ("0.36", "1", "2")
 VERSIONS = ALL_VERSIONS if IS_SOAK else ALL_VERSIONS[-1:]
+OLD_XET = "xet-1.2"  # huggingface_hub 1.2 with hf_xet 1.2.0
 
 _PROGRAM = """
 import json, sys
@@ -85,6 +86,11 @@ class HubClient:
                               capture_output=True, stdin=subprocess.DEVNULL, timeout=120)
         expect(done.returncode == 0, f"{program} ended with {done.returncode}: {done.stderr[-1500:]}")
         return done.stdout
+
+    def command(self, expression):
+        """The command that evaluates a Python expression, for Scratch.start. It fails if the expression does."""
+        return ["env", "-i", *(f"{name}={value}" for name, value in self._env.items()), os.path.join(self._bin, "python"),
+                "-c", f"import huggingface_hub as hf; {expression}"]
 
     def attempt(self, *expressions):
         """For each Python expression, in which `hf` is the library: {"value"}, or {"error": class names, "message"}."""

@@ -35,7 +35,7 @@ import urllib.parse
 from ..origins.limiter import BLOCK, TokenBucket
 from .hub_content import Lfs, Repository
 
-_TYPES = ("models", "datasets", "spaces")
+_TYPES = ("models", "datasets", "spaces", "kernels")
 _OPEN_IN_GATED = ("README.md", "LICENSE")
 
 
@@ -73,6 +73,11 @@ class Response:
     body: bytes = b""
     file: object = None  # instead of `body`: the bytes `span` of this file
     span: range = range(0)
+    is_xorb: bool = False  # each block of `file` follows the header of an uncompressed chunk
+
+    @property
+    def size(self):
+        return len(self.span) + 8 * len(self.span[::BLOCK]) * self.is_xorb if self.file else len(self.body)
 
 
 def _quote(text, safe="/"):
@@ -128,7 +133,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
             return
         request.status, request.file = response.status, response.file
-        size = len(response.span if response.file else response.body)
+        size = response.size
         self.send_response(response.status)
         for name, value in {"Content-Length": size, **response.headers}.items():
             self.send_header(name, value)
@@ -304,7 +309,7 @@ class MockHub:
             if flip is not None:
                 piece = piece[:flip] + bytes([piece[flip] ^ 0xff]) + piece[flip + 1:]
             self._bucket.take(len(piece))
-            yield piece[:cut]
+            yield 2 * (b"\0" + len(block).to_bytes(3, "little")) * response.is_xorb + piece[:cut]
             if cut is not None:
                 return
 
@@ -497,19 +502,18 @@ class MockHub:
         files = {file.xet_hash: file for repo in self._repositories.values() for tree in repo.commits.values()
                  for file in tree.values() if isinstance(file, Lfs)}
         call, _, name = request.path.rpartition("/")
-        if name not in files or call not in ("/v1/reconstructions", "/xorbs"):
+        if name not in files or call not in ("/v1/reconstructions", "/reconstructions", "/xorbs"):  # the second: hf_xet 1.2
             return Response(404)
         file = files[name]
-        chunks = [file.read(start, 65536) for start in range(0, file.size, 65536)]
-        xorb = b"".join(2 * (b"\0" + len(chunk).to_bytes(3, "little")) + chunk for chunk in chunks)
+        xorb = Response(206, file=file, span=range(file.size), is_xorb=True)
         if call == "/xorbs":
-            return Response(206, body=xorb)
+            return xorb
         if request.token != "xet-token":
             return Response(401)
         first = int(re.match(r"bytes=(\d+)", request.headers.get("range", "bytes=0"))[1])
         if first >= file.size:
             return Response(416)
-        span = {"start": 0, "end": len(chunks)}
-        place = {"url": f"{self.xet}/xorbs/{name}", "range": span, "url_range": {"start": 0, "end": len(xorb) - 1}}
+        span = {"start": 0, "end": len(xorb.span[::BLOCK])}
+        place = {"url": f"{self.xet}/xorbs/{name}", "range": span, "url_range": {"start": 0, "end": xorb.size - 1}}
         return _json({"offset_into_first_range": first, "fetch_info": {name: [place]},
                       "terms": [{"hash": name, "unpacked_length": file.size, "range": span}]})

@@ -43,6 +43,7 @@ class Response:
     body: bytes = b""
     framing: str = "length"  # or "chunked", or "close": neither sends a Content-Length, also for HEAD
     before_piece: object = None  # called with the offset in `body` of each piece before it is sent; it may block
+    piece_bytes: int = 256 * 1024
 
 
 def error(status, code, **headers):
@@ -124,7 +125,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         if request.method == "HEAD":
             return
-        chunked, step = response.framing == "chunked", 256 * 1024
+        chunked, step = response.framing == "chunked", response.piece_bytes
         for start in range(0, len(response.body), step):
             if response.before_piece:
                 response.before_piece(start)
