@@ -279,10 +279,11 @@ inline constexpr std::uint64_t upstream_rate_bytes_min =
 /// Times upstream.idle_timeout: how long a request waits for a response, and for the first byte of
 /// its body, if its client has no fallback.
 inline constexpr int upstream_head_patience = 30, upstream_body_patience = 6;
-inline constexpr std::size_t upstream_vain_resumes_max = 3;  ///< of one body, in a row without a byte
-inline constexpr Duration upstream_pause_max = 60s;          ///< whatever Retry-After says
-inline constexpr std::size_t upstream_pauses_max = 256;      ///< the one that ends first goes first
-inline constexpr std::size_t upstream_troubles_max = 256;    ///< kinds of log lines remembered
+inline constexpr std::size_t upstream_vain_resumes_max =
+    3;                                                     ///< of one body, in a row without a byte
+inline constexpr Duration upstream_pause_max = 60s;        ///< whatever Retry-After says
+inline constexpr std::size_t upstream_pauses_max = 256;    ///< the one that ends first goes first
+inline constexpr std::size_t upstream_troubles_max = 256;  ///< kinds of log lines remembered
 
 // Log. Lines that others can cause, per kind: beyond these they are counted, and the next line says
 // how many were left out.

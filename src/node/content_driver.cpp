@@ -225,7 +225,8 @@ std::shared_ptr<content::ProvisionalBlob> ContentDriver::open_provisional(
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
                                                   content::Protocol protocol, const Range& range) {
   auto report = deps_.activity.direct_read(
-      {origin->name(), protocol}, paused() ? words_for(ReadReason::paused) : "its bytes cannot be verified");
+      {origin->name(), protocol},
+      paused() ? words_for(ReadReason::paused) : "its bytes cannot be verified");
   return std::make_unique<OriginReader>(strand_, deps_.metrics, std::move(origin), protocol, range,
                                         nullptr, std::move(report));
 }
@@ -236,9 +237,10 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     // With the size, the first request can be for the reader's range. The Hub and a container's
     // server vouch for it, but any client's manifest may have named a layer's.
-    const bool has_size =
-        transfer::is_provisional(origin_id) || content::is_for_container(blob.policy.kind) ||
-        (content::is_sparse(blob.policy.kind) && blob.policy.protocol == content::Protocol::huggingface);
+    const bool has_size = transfer::is_provisional(origin_id) ||
+                          content::is_for_container(blob.policy.kind) ||
+                          (content::is_sparse(blob.policy.kind) &&
+                           blob.policy.protocol == content::Protocol::huggingface);
     swarm =
         deps_.distributor.open(now, {blob.digest, origin_id}, has_size ? blob.size : std::nullopt);
     if (!swarm) return;

@@ -1,5 +1,5 @@
-// The node's BlobStore: hands reads to the ReadRunner, joins their swarms, and passes the exchange's
-// events on to the readers.
+// The node's BlobStore: hands reads to the ReadRunner, joins their swarms, and passes the
+// exchange's events on to the readers.
 #pragma once
 
 #include "config/config.hpp"

@@ -218,8 +218,8 @@ ReadRunner::Reader ReadRunner::run_step(const ReadPtr& read) {
     case ReadSource::none:
       break;
     case ReadSource::index:
-      return std::make_unique<FixedReader>(parts_.store.known(blob.digest).value_or(
-          content::BlobInfo()));
+      return std::make_unique<FixedReader>(
+          parts_.store.known(blob.digest).value_or(content::BlobInfo()));
     case ReadSource::cache:
       return from_cache(read);
     case ReadSource::write_buffer: {

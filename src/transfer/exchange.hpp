@@ -326,8 +326,8 @@ struct FetchEnd {
     gave_up,  ///< a failure that this node does not retry; the swarm treats it like a denial
   } kind{};
   std::optional<Duration> retry_after;
-  bool was_sent = true;   ///< false: throttled by a pause that the host had asked for before
-  bool is_quota = false;  ///< throttled by a 429, so the origin is up
+  bool was_sent = true;          ///< false: throttled by a pause that the host had asked for before
+  bool is_quota = false;         ///< throttled by a 429, so the origin is up
   bool is_origin_alive = false;  ///< it has at least accepted the connection
 };
 
@@ -410,8 +410,8 @@ class Exchange {
   /// The origin may refuse later requests, so this node asks for all the rest at once. Before
   /// add_reader().
   void use_one_request(SwarmId swarm);
-  /// The client has bytes and may be unable to resume, so the swarm outlasts the errors of an origin
-  /// that is alive.
+  /// The client has bytes and may be unable to resume, so the swarm outlasts the errors of an
+  /// origin that is alive.
   void set_patient(SwarmId swarm, ReaderId reader);
   /// Nobody waits for this reader, so its swarm gives way to those with other readers.
   void set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch);

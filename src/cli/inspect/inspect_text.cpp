@@ -95,7 +95,8 @@ std::string format_explanation(const InspectJson& explanation, double now) {
   std::size_t number = 0;
   for (const InspectJson& step : explanation.value("plan", InspectJson::array())) {
     ++number;
-    rows.push_back({number == 1 ? "plan" : "", std::to_string(number) + ". " + step.value("message", "")});
+    rows.push_back(
+        {number == 1 ? "plan" : "", std::to_string(number) + ". " + step.value("message", "")});
   }
   if (const InspectJson& problem = explanation.at("last_problem"); problem.is_object()) {
     rows.push_back({problem.at("type") == "fallback" ? "last fallback" : "last failure",

@@ -289,8 +289,8 @@ content::Async<std::uint64_t> RangeRecords::open_upstream(Load* first, ByteRange
 void RangeRecords::finish(Load& load, boost::system::error_code error) {
   const content::ContentLabel& label = load.source->label;
   auto found = std::exchange(load.search, {}).record;
-  const bool is_refused = is_unauthorized(error) || error == MirrorError::not_found ||
-                          error == MirrorError::changed;
+  const bool is_refused =
+      is_unauthorized(error) || error == MirrorError::not_found || error == MirrorError::changed;
   if (!found && error && !is_refused) found = load.expired;
   if (found) load.record = found;
   if (found && found->source == content::Source::peer) {

@@ -165,7 +165,11 @@ void SegmentBody::open_reader(Slot& slot) {
   const bool is_sparse =
       !on_piece_ && version.chunks_around({slot.part.first, wanted.last}).size() <
                         version.segment(slot.index()).size();
-  BlobOwner owner{source.label.protocol, source.label.name, source.supply, {}, is_sparse,
+  BlobOwner owner{source.label.protocol,
+                  source.label.name,
+                  source.supply,
+                  {},
+                  is_sparse,
                   content::urgency_of(is_prefetch_, slot.is_ahead)};
 
   // A reader of the finished blob would bring a second time what the running fetch has.

@@ -69,9 +69,9 @@ JobStep JobBlobs::open(content::BlobRef blob, OpenBlob* opened) {
 JobStep JobBlobs::persist(std::function<JobStep()> step) {
   for (Retries retries({});;) {
     JobOutcome outcome = co_await step();
-    const bool is_repeated = outcome && !core_.has_failed() &&
-                             (outcome->retry == Trouble::Retry::passing ||
-                              outcome->retry == Trouble::Retry::once);
+    const bool is_repeated =
+        outcome && !core_.has_failed() &&
+        (outcome->retry == Trouble::Retry::passing || outcome->retry == Trouble::Retry::once);
     const auto delay =
         is_repeated ? core_.delay_after(deps_.core.now(), retries, *outcome) : std::nullopt;
     if (!delay) co_return outcome;

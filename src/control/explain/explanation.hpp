@@ -63,7 +63,7 @@ struct Explanation {
   std::string disk_state = "healthy";
   bool fetches_on_miss = true;  ///< false: mirror.on_miss: not_found applies
   ReadFacts::Trust trust = ReadFacts::Trust::all;
-  bool is_shared = true;        ///< false: such content is always passed through
+  bool is_shared = true;  ///< false: such content is always passed through
   /// The server of the content; empty for a local bucket.
   std::string upstream{};
   /// Fails every request, whatever the cluster holds.

@@ -337,7 +337,8 @@ class HubExchange final : private HubReply {
     // huggingface_hub downloads from the Location of a HEAD.
     if (has_wrong_ranges() && !address().is_guess) {
       const char separator = target_.find('?') == std::string::npos ? '?' : '&';
-      head.headers.emplace_back("Location", address().url() + target_ + separator + new_download_mark);
+      head.headers.emplace_back("Location",
+                                address().url() + target_ + separator + new_download_mark);
     }
     if (!xet_link_.empty()) {
       head.headers.emplace_back("X-Xet-Hash", file_.xet_id.value_or(""));
@@ -385,7 +386,8 @@ class HubExchange final : private HubReply {
   }
 
   [[nodiscard]] bool is_kept_call() const {
-    const bool is_proxied = route_.kind == HubRoute::Kind::read || route_.kind == HubRoute::Kind::other;
+    const bool is_proxied =
+        route_.kind == HubRoute::Kind::read || route_.kind == HubRoute::Kind::other;
     return is_proxied && exchange_.request().method == "GET" && target_.starts_with("/api/") &&
            !overrides_method(target_);
   }
@@ -421,7 +423,8 @@ class HubExchange final : private HubReply {
       }
     }
     std::optional<HubAnswer> stored;
-    if (has_repository) stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
+    if (has_repository)
+      stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
     if (!stored && is_kept_call()) stored = co_await hub_.from_kept_call(route_, caller_, target_);
     if (stored && stored->body && route_.call == "raw") {
       served_.status = 200;

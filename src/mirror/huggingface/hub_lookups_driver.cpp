@@ -165,7 +165,8 @@ asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_pt
     if (is_passing(error) && error != MirrorError::timeout)
       delay = retries.after(steady_now(), Setback::brief);
     // A refusal is remembered, and its client may not have sent such a request at all.
-    if (answer && answer->record.is_refusal()) delay = retries.after(steady_now(), Setback::refusal);
+    if (answer && answer->record.is_refusal())
+      delay = retries.after(steady_now(), Setback::refusal);
     if (!delay) {
       failed_at_ = steady_now();
       // Bytes that contradict a kept hash are an answer too: the hash must be asked for again.

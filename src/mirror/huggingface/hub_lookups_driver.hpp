@@ -51,8 +51,8 @@ class HubLookups {
         store_(store),
         refusals_valid_for_(refusals_valid_for) {}
 
-  /// The Hub's answer. It is a 429 if a pause outlasts `patience` or `pause_max`; the lookup goes on after a
-  /// timeout, for later callers.
+  /// The Hub's answer. It is a 429 if a pause outlasts `patience` or `pause_max`; the lookup goes
+  /// on after a timeout, for later callers.
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> ask(HubQuestion question,
                                                               Duration patience);
 

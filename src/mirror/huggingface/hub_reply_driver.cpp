@@ -63,7 +63,8 @@ asio::awaitable<void> HubReply::fail(error_code error) {
   const error_code cause = reader_ != nullptr ? upstream_error() : error;
   if (is_passing(cause)) served_.source = content::Source::upstream;
   if (cause == MirrorError::rate_limited)
-    return refuse(429, pause_headers(caller_.scope()), "waggle: " + hub + " limits the request rate");
+    return refuse(429, pause_headers(caller_.scope()),
+                  "waggle: " + hub + " limits the request rate");
   return refuse(504, {},
                 "waggle: no node has this file, and " + hub + " failed: " + error.message() +
                     (cause == MirrorError::timeout ? "; see upstream.idle_timeout" : ""));

@@ -22,7 +22,8 @@ constexpr std::string_view octet_stream = "application/octet-stream";
 content::ReadKind kind_of_pull(const std::optional<RangeSpec>& range, bool may_be_lazy) {
   using content::ReadKind;
   // A client that begins at the first byte may take what it gets for the whole blob.
-  const bool is_from_start = !range || (range->kind != RangeSpec::Kind::suffix && range->first == 0);
+  const bool is_from_start =
+      !range || (range->kind != RangeSpec::Kind::suffix && range->first == 0);
   if (may_be_lazy && range && range->is_within(lazy_span_bytes_max))
     return is_from_start ? ReadKind::slice : ReadKind::scattered;
   return is_from_start ? ReadKind::whole : ReadKind::part;

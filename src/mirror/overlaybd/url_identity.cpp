@@ -142,7 +142,8 @@ std::string url_identity(std::string_view url, SignatureParameters configured) {
 std::string response_identity(std::string_view url, std::string_view etag,
                               SignatureParameters configured) {
   std::string identity = url_identity(url, configured);
-  if (identity != url && is_content_hash(etag)) identity.resize(std::min(identity.find('?'), identity.size()));
+  if (identity != url && is_content_hash(etag))
+    identity.resize(std::min(identity.find('?'), identity.size()));
   return identity;
 }
 

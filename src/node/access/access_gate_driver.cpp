@@ -86,7 +86,8 @@ bool AccessGate::should_inquire(const content::BlobRef& blob, Grant grant,
     return false;
   // The index answers these reads, so no holder could refuse them.
   const auto size = core_.distributor().known_size(blob.digest);
-  return size && (blob.policy.kind == content::ReadKind::size || (range && !mirror::resolve_range(*range, *size)));
+  return size && (blob.policy.kind == content::ReadKind::size ||
+                  (range && !mirror::resolve_range(*range, *size)));
 }
 
 void AccessGate::inquire(content::BlobRef blob, std::function<void(Grant)> done) {

@@ -33,7 +33,7 @@ class CheckedReader final : public content::WrappingReader {
   DigestCheck check_;
   std::uint64_t size_ = 0;
   std::uint64_t hashed_ = 0;  ///< bytes from the begin
-  Bytes tail_;  ///< read so far, then proven
+  Bytes tail_;                ///< read so far, then proven
   bool proven_ = false;
   std::function<void()> on_proven_;
 };

@@ -77,14 +77,14 @@ struct FetchDriver::Fetch {
   std::uint64_t request_end = 0;  ///< beyond `stop` if the next fetch continues the response
   bool logged_in = false;
   bool is_origin_alive = true;  ///< by its last request
-  bool is_behind = false;      ///< much was waiting in the socket: an I/O thread should decrypt it
-  std::uint64_t received = 0;  ///< body bytes
+  bool is_behind = false;       ///< much was waiting in the socket: an I/O thread should decrypt it
+  std::uint64_t received = 0;   ///< body bytes
   TimePoint awaits_hash_from{};
   bool whole = false;  ///< upstream knows no ranges: a body that breaks off is lost
   /// See mirror::StorageNames::key_of(). Empty unless all responses so far had the same.
   std::optional<std::string> object;
   std::size_t resumes = 0;
-  std::size_t empty_resumes = 0;  ///< in a row
+  std::size_t empty_resumes = 0;                ///< in a row
   Backoff slow_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
   std::uint64_t before_resume = 0;              ///< `received` at the last one
 };

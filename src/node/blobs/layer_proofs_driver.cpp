@@ -127,8 +127,9 @@ boost::asio::awaitable<void> LayerProofs::prove_from_origin(std::weak_ptr<Proof>
                  [done = turn.callback()](const auto& answer) { done(!answer.has_value()); });
   const auto is_own = co_await turn.wait(content::no_deadline);
   if (const auto proof = weak.lock(); proof && *is_own && lacks_proof(layer) && !store_.paused()) {
-    auto direct = std::make_unique<OriginReader>(executor_, metrics_, proof->blob.origin,
-                                                 proof->blob.policy.protocol, std::nullopt, nullptr);
+    auto direct =
+        std::make_unique<OriginReader>(executor_, metrics_, proof->blob.origin,
+                                       proof->blob.policy.protocol, std::nullopt, nullptr);
     direct->allow_resume();
     proof->reader = watch(layer, std::make_unique<CheckedReader>(std::move(direct), layer));
   }

@@ -149,8 +149,8 @@ std::unique_ptr<content::BlobReader> LayerRanges::probe(
       });
 }
 
-std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(
-    const content::BlobRef& blob, const mirror::ByteRange& chunks) {
+std::unique_ptr<mirror::UpstreamRequest> LayerRanges::splice(const content::BlobRef& blob,
+                                                             const mirror::ByteRange& chunks) {
   constexpr std::uint64_t step = mirror::RangeRecords::record_bytes;
   mirror::RangeSource source = source_of(blob);
   const auto size = source.label.size = recorded_size(source.name);
@@ -166,7 +166,8 @@ void LayerRanges::note_complete(const Digest& digest, std::uint64_t size) {
   // The records of a layer that containers have read on this node have gone into it.
   const auto first = layers_.lower_bound({digest, ""});
   if (first == layers_.end() || first->first.first != digest) proofs_.note_complete(digest, size);
-  for (auto layer = first; layer != layers_.end() && layer->first.first == digest; layer = layers_.erase(layer)) {
+  for (auto layer = first; layer != layers_.end() && layer->first.first == digest;
+       layer = layers_.erase(layer)) {
     const std::string& name = layer->first.second;
     if (const auto recorded = recorded_size(name)) deps_.records.remove(name, *recorded);
   }
@@ -220,8 +221,10 @@ mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool ha
     if (std::exchange(warned_about_, digest) == digest) return;
     deps_.metrics.count_verify_failure_upstream();
     logger(LogModule::upstream)
-        .warn("{}: a range of this layer had wrong bytes, and is fetched again; restart the "
-              "containers that may have read it", name);
+        .warn(
+            "{}: a range of this layer had wrong bytes, and is fetched again; restart the "
+            "containers that may have read it",
+            name);
   };
   return source;
 }

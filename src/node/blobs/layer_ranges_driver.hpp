@@ -61,8 +61,8 @@ class LayerRanges {
     layer_of(blob).origin_id = origin_id;
   }
   /// See FetchTarget::splice.
-  [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(
-      const content::BlobRef& blob, const mirror::ByteRange& chunks);
+  [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> splice(const content::BlobRef& blob,
+                                                                const mirror::ByteRange& chunks);
   /// The cache has the proven layer, so its records are removed.
   void note_complete(const Digest& digest, std::uint64_t size);
   /// That swarm has failed its digest. No node will use the layer's records again.
@@ -82,8 +82,7 @@ class LayerRanges {
   };
 
   /// @param has_room  a swarm can then take over from an origin that ignores ranges
-  [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob,
-                                              bool has_room = true);
+  [[nodiscard]] mirror::RangeSource source_of(const content::BlobRef& blob, bool has_room = true);
   [[nodiscard]] bool is_refuted(const std::string& name) const;
   /// True if the layer would displace nothing that was used lately.
   [[nodiscard]] bool has_idle_room(TimePoint now, Layer& layer, std::uint64_t size) const;

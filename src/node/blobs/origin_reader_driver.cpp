@@ -126,7 +126,8 @@ content::Async<content::BodyPart> OriginReader::read(std::shared_ptr<State> stat
     state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, rest.first, last, 0};
     auto opened = co_await request(state);
     // The client has bytes, and a direct download would not have needed this request.
-    for (Retries retries({}); !opened && state->is_immutable && mirror::is_passing(opened.error());) {
+    for (Retries retries({});
+         !opened && state->is_immutable && mirror::is_passing(opened.error());) {
       const auto delay = retries.after(steady_now(), Setback::passing);
       if (delay) co_await sleep_for(*delay);
       if (!delay || state->report == nullptr) break;

@@ -30,7 +30,8 @@ std::unique_ptr<content::BlobReader> ProvisionalSwarm::open(
       origin_.size() <= limits::origin_bytes_max ? deps_.join(blob, origin_) : std::nullopt;
   if (!swarm) return std::make_unique<content::FixedReader>(mirror::MirrorError::unavailable);
   // After a restart, `waggle ls` and `waggle rm` know a partial file by its provenance.
-  if (content::is_sparse(blob.policy.kind)) deps_.gate.delivered(blob.digest, blob.origin->supply());
+  if (content::is_sparse(blob.policy.kind))
+    deps_.gate.delivered(blob.digest, blob.origin->supply());
   leave_swarm();
   swarm_ = *swarm;
   deps_.owners[swarm_] = this;

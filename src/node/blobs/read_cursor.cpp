@@ -33,7 +33,8 @@ bool ReadCursor::seek_suffix(std::uint64_t size) {
 EarlyRule ReadCursor::early_rule(const SwarmProgress& progress) const {
   if (progress.is_proven()) return EarlyRule::all;
   if (progress.is_tainted()) return EarlyRule::nothing;
-  return content::holds_tail(policy_.kind) && !held_from_ ? EarlyRule::all_but_tail : EarlyRule::all;
+  return content::holds_tail(policy_.kind) && !held_from_ ? EarlyRule::all_but_tail
+                                                          : EarlyRule::all;
 }
 
 std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
@@ -67,9 +68,10 @@ bool ReadCursor::is_at_reserve(const SwarmProgress& progress) const {
 }
 
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
-  const bool is_short = content::is_lazy(policy_.kind) && (!content::is_sparse(policy_.kind) || content::is_for_container(policy_.kind)) &&
-                        has_range(RangeKind::closed) &&
-                        range_->last - range_->first < whole_bytes_max_;
+  const bool is_short =
+      content::is_lazy(policy_.kind) &&
+      (!content::is_sparse(policy_.kind) || content::is_for_container(policy_.kind)) &&
+      has_range(RangeKind::closed) && range_->last - range_->first < whole_bytes_max_;
   // Once the response head is sent, the client can no longer be told that its URL has expired.
   return is_short ? std::min(range_->last + 1, size) : offset_ + 1;
 }
@@ -78,7 +80,8 @@ bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset
                              content::Source source) {
   const auto& layout = progress.layout();
   if (!layout || awaits_size_) return false;
-  const bool is_short = content::is_lazy(policy_.kind) && range_ && range_->is_within(short_range_bytes_max);
+  const bool is_short =
+      content::is_lazy(policy_.kind) && range_ && range_->is_within(short_range_bytes_max);
   if (is_short ? source != content::Source::upstream
                : has_served_ || content::is_lazy(policy_.kind) || held_from_ || has_first())
     return false;

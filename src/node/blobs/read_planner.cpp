@@ -99,7 +99,8 @@ ReadKind as_long_read(ReadKind kind) {
 
 /// A lazy reader that has no other way cannot wait until the whole blob has passed.
 ReadStep past_the_cluster(const ReadRequest& request, ReadReason reason) {
-  if (request.kind == ReadKind::size) return read_step(ReadSource::origin_size, reason, request.kind);
+  if (request.kind == ReadKind::size)
+    return read_step(ReadSource::origin_size, reason, request.kind);
   const bool is_unchecked = request.kind == ReadKind::slice && !can_fall_back(request.client);
   return read_step(ReadSource::origin, reason, is_unchecked ? ReadKind::scattered : request.kind);
 }

@@ -33,13 +33,16 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       is_segment_(blob.origin && blob.origin->is_part()),
       may_be_patient_(!is_segment_ && blob.policy.client != content::ReadClient::job) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
-  if (!content::is_prefetch(blob.policy.urgency) && (!range || range->kind == mirror::RangeSpec::Kind::open))
+  if (!content::is_prefetch(blob.policy.urgency) &&
+      (!range || range->kind == mirror::RangeSpec::Kind::open))
     deps_.swarms.tail_guard(swarm).add_open();
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     if (content::is_for_container(blob.policy.kind)) exchange.mark_container(swarm_);
-    if (!range && blob.policy.client == content::ReadClient::one_token) exchange.use_one_request(swarm_);
-    if (range && !content::is_lazy(blob.policy.kind) && !is_segment_) exchange.expect_ranges(swarm_);
+    if (!range && blob.policy.client == content::ReadClient::one_token)
+      exchange.use_one_request(swarm_);
+    if (range && !content::is_lazy(blob.policy.kind) && !is_segment_)
+      exchange.expect_ranges(swarm_);
     if (is_segment_) {
       exchange.set_read_ahead(swarm_, transfer::ReadAhead::none);
     } else if (blob.policy.protocol == content::Protocol::huggingface) {
@@ -61,7 +64,8 @@ void SwarmReader::client_arrived() {
 std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec) {
   const SwarmProgress& progress = *deps_.swarms.find(swarm_);
   // A reader that needs the proof needs all of the blob.
-  const bool is_sparse = content::is_sparse(blob.policy.kind) && !progress.is_tainted() && !trickle_;
+  const bool is_sparse =
+      content::is_sparse(blob.policy.kind) && !progress.is_tainted() && !trickle_;
   const auto size = progress.layout() ? progress.layout()->size() : blob.size;
   const auto range = size ? mirror::resolve_range(spec, *size) : std::nullopt;
   is_range_pending_ = is_sparse && !size;
@@ -71,7 +75,8 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   const std::uint64_t end = range->last + 1;
   reported_offset_ = range->first;
   // A registry's clients verify the digest themselves, and a piece of an object is not a file.
-  if (!content::holds_tail(blob.policy.kind) || content::can_fall_back(blob.policy.client) || !blob.origin->is_server())
+  if (!content::holds_tail(blob.policy.kind) || content::can_fall_back(blob.policy.client) ||
+      !blob.origin->is_server())
     return is_sparse ? end : 0;
   if (spec.kind == mirror::RangeSpec::Kind::open) return 0;
   using Wait = content::TailGuard::Wait;

@@ -84,7 +84,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
   bool needs_copy_;
   bool is_ahead_;
-  bool is_segment_;  ///< its caller must not complete discarded bytes from another source
+  bool is_segment_;      ///< its caller must not complete discarded bytes from another source
   bool may_be_patient_;  ///< see transfer::Exchange::set_patient()
   std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;

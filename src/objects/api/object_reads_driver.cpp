@@ -34,8 +34,12 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
   if (status == 0 && resolution.error == MirrorError::no_credential)
     return {403, "AccessDenied", "This node has no credentials for " + server + "; see its log."};
   if (status == 0) {
-    const char* advice = resolution.error == MirrorError::timeout ? "; see upstream.idle_timeout" : "";
-    return {503, "ServiceUnavailable", server + ": " + resolution.error.message() + advice, {},
+    const char* advice =
+        resolution.error == MirrorError::timeout ? "; see upstream.idle_timeout" : "";
+    return {503,
+            "ServiceUnavailable",
+            server + ": " + resolution.error.message() + advice,
+            {},
             is_passing(resolution.error)};
   }
   // The server's own message may quote the node's access key.
@@ -45,7 +49,8 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
       server + " answered " + std::to_string(status) + (code.empty() ? "" : " " + code);
   if (status == 401 || status == 403)
     return {403, "AccessDenied", text + "; check the credentials and their permissions."};
-  if (status == 429 || status == 503) return {503, "SlowDown", text + "; try again later.", {}, true};
+  if (status == 429 || status == 503)
+    return {503, "SlowDown", text + "; try again later.", {}, true};
   if (status >= 400 && status < 500) return {status, code.empty() ? "InvalidRequest" : code, text};
   return {502, "InternalError", text, {}, status >= 500};
 }

@@ -158,8 +158,7 @@ void CredentialSource::accept(CredentialsOrProblem fetched) {
   if (auto* problem = std::get_if<std::string>(&fetched)) {
     note_problem(std::move(*problem));
     const Duration delay = backoff_.next_delay();
-    next_refresh_ =
-        steady_now() + (is_unavailable_ ? std::min(delay, outage_retry_period) : delay);
+    next_refresh_ = steady_now() + (is_unavailable_ ? std::min(delay, outage_retry_period) : delay);
     return;
   }
   held_ = std::get<ExpiringCredentials>(std::move(fetched));

@@ -474,10 +474,12 @@ void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& 
 Error StoreClient::failure(boost::system::error_code error) const {
   if (error == MirrorError::no_credential ||
       (error == MirrorError::unavailable && credentials_->is_unavailable())) {
-    return {503, "ServiceUnavailable",
+    return {503,
+            "ServiceUnavailable",
             "this node cannot get credentials for the backing store from " +
                 credentials_->description() + "; its log has the cause",
-            {}, credentials_->is_unavailable()};
+            {},
+            credentials_->is_unavailable()};
   }
   std::string cause = error.message();
   if (services_.upstream != nullptr && (is_connect_error(error) || is_permanent(error))) {
@@ -485,8 +487,11 @@ Error StoreClient::failure(boost::system::error_code error) const {
       if (recent.registry == origin_for(is_virtual_).host_header()) cause = recent.cause;
     }
   }
-  return {503, "ServiceUnavailable",
-          "the request to the backing store " + config_.endpoint + " failed: " + cause, {}, is_passing(error)};
+  return {503,
+          "ServiceUnavailable",
+          "the request to the backing store " + config_.endpoint + " failed: " + cause,
+          {},
+          is_passing(error)};
 }
 
 asio::awaitable<Result<StoreReply>> read_store_reply(UpstreamRequest* request) {

@@ -374,7 +374,8 @@ void Swarm::handle_timeout(TimePoint now) {
   }
   if (is_due(abandoned_at_)) {
     abandoned_at_.reset();
-    if (state_.readers.empty() && state_.candidates.all().empty()) state_.fetches.cancel_all_at_chunk();
+    if (state_.readers.empty() && state_.candidates.all().empty())
+      state_.fetches.cancel_all_at_chunk();
   }
   if (is_due(close_at_) && state_.readers.empty()) {
     if (idle_until() && is_finished() == blob().is_committed()) return close(now);
@@ -390,8 +391,9 @@ void Swarm::handle_timeout(TimePoint now) {
 
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
-  const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
-                             earliest(earliest(close_at_, abandoned_at_), earliest(paused_at_, prefetch_at_)));
+  const auto next =
+      earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
+               earliest(earliest(close_at_, abandoned_at_), earliest(paused_at_, prefetch_at_)));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 

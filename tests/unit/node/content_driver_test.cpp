@@ -52,7 +52,8 @@ asio::awaitable<ReadOutcome> read_from(content::BlobStore* store, BlobRef blob, 
   outcome.info = *info;
   outcome.is_complete_file = reader->complete_file_descriptor().has_value();
   const auto wanted = mirror::resolve_range(range.value_or(mirror::RangeSpec{}), info->size);
-  while (blob.policy.kind != content::ReadKind::size && !outcome.error && outcome.bytes.size() < wanted->size()) {
+  while (blob.policy.kind != content::ReadKind::size && !outcome.error &&
+         outcome.bytes.size() < wanted->size()) {
     const mirror::ByteRange rest{wanted->first + outcome.bytes.size(), wanted->last};
     const auto part = co_await reader->next(rest, deadline);
     outcome.error = part.error();

@@ -59,8 +59,8 @@ struct ListedModel {
 
 /// Why an answer of the Hub is of no use; nullopt for a 200.
 [[nodiscard]] JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer,
-                                      const mirror::HubRoute& route, const ModelJobDeps& deps,
-                                      const mirror::HubCaller& caller);
+                                     const mirror::HubRoute& route, const ModelJobDeps& deps,
+                                     const mirror::HubCaller& caller);
 
 /// Adds the blobs of the revision's files and documents to `blobs`, by the Hub's listing.
 /// @return why they may be incomplete, or empty

@@ -48,7 +48,9 @@ JobStep ObjectListing::list() {
       co_await ask(objects_.data(), mirror::s3::ReadPurpose::keep, begins_read, &sized_.emplace());
   if (outcome) sized_.reset();
   // The job's attempts ask again.
-  if (outcome && (outcome->retry == Trouble::Retry::later || outcome->retry == Trouble::Retry::passing)) co_return std::nullopt;
+  if (outcome &&
+      (outcome->retry == Trouble::Retry::later || outcome->retry == Trouble::Retry::passing))
+    co_return std::nullopt;
   co_return about(name().is_url() ? "" : mirror::quote_name(objects_.front().key), outcome);
 }
 

@@ -297,7 +297,8 @@ class ObjectsSource final : public JobSource {
     const JobBlobs::Sink sink = std::bind_front(take_part, &reading->fetch, joined);
     if (auto trouble = co_await job_.blobs.drain(body, begin, end, sink)) {
       const bool has_server = reading->opened.version.source != nullptr;
-      if (has_server && mirror::is_passing(trouble->error)) trouble->retry = Trouble::Retry::passing;
+      if (has_server && mirror::is_passing(trouble->error))
+        trouble->retry = Trouble::Retry::passing;
       co_return trouble;
     }
     // The listener learns of the last piece in the call after its last byte.

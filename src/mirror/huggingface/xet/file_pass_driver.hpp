@@ -61,7 +61,8 @@ class FilePass : public std::enable_shared_from_this<FilePass> {
     asked_at_ = steady_now();
     is_doubted_ = false;
   }
-  /// A client has left while it waited. Only a request for this very file shows that it was another.
+  /// A client has left while it waited. Only a request for this very file shows that it was
+  /// another.
   void note_departure(const std::string& repository) {
     is_doubted_ = is_doubted_ || repository == deps_.repository;
   }

@@ -158,7 +158,8 @@ class XetStore::Exchange final : private HubReply {
     if (file_.digest && range->first == 0)
       xet_.terms_.prepare(grant_, hub_.lfs_file(route_, caller_, file_));
     const std::string url = std::exchange(grant_.store_url, {});
-    const XetPlan plan{request_.version, file_.size, *range, url, seal(), xet_.terms_.salt_of(grant_)};
+    const XetPlan plan{request_.version,           file_.size, *range, url, seal(),
+                       xet_.terms_.salt_of(grant_)};
     co_await respond(200, content_headers(), plan.to_json());
   }
 
@@ -223,11 +224,11 @@ class XetStore::Exchange final : private HubReply {
     if (!term && (is_unauthorized(term.error()) || term.error() == MirrorError::not_found)) {
       // While the Hub approves, the refusal is its storage's, and may pass.
       const auto described = co_await hub_.refresh(route_, caller_, hub_patience);
-      const bool is_final = described && described->record.status != 200 &&
-                            described->record.status != 429;
-      co_return co_await refuse(is_final ? 404 : 503, {},
-                                "waggle: the Hub does not deliver this file: " +
-                                    term.error().message());
+      const bool is_final =
+          described && described->record.status != 200 && described->record.status != 429;
+      co_return co_await refuse(
+          is_final ? 404 : 503, {},
+          "waggle: the Hub does not deliver this file: " + term.error().message());
     }
     if (!term) co_return co_await fail(term.error());
     served_.source = term->parts->parts().front().source;

@@ -85,9 +85,10 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   copy.has_joined = core_.inventory().catalog().is_being_downloaded(piece.digest);
   core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
-  copy.reader = store_.open(
-      mirror::blob_of_holders(piece.digest, piece.size, {.urgency = content::urgency_of(copy.is_repair, false)}),
-      std::nullopt);
+  copy.reader =
+      store_.open(mirror::blob_of_holders(piece.digest, piece.size,
+                                          {.urgency = content::urgency_of(copy.is_repair, false)}),
+                  std::nullopt);
   copy.reader->start<void>(timer_.get_executor(), download(&copy), [this, id](Result<void> result) {
     post(id, [this, id, result](Copy& same) { download_ended(id, same, result.error()); });
   });

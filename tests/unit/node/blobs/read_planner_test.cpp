@@ -90,7 +90,8 @@ const char* broken_promise(const ReadRequest& request, const ReadFacts& facts,
   if (facts.grant == Grant::isolated && is_copy) return "an isolated caller gets no copy";
   if (node::keeps_bytes(source) && (step.proof == ReadProof::none || !has_bytes))
     return "kept bytes can be proven or expire";
-  if (request.kind == ReadKind::size && (has_bytes || is_of_cluster)) return "a size costs no bytes";
+  if (request.kind == ReadKind::size && (has_bytes || is_of_cluster))
+    return "a size costs no bytes";
   if (request.kind == ReadKind::whole && request.extent == ReadRequest::Extent::all &&
       step.proof != ReadProof::digest && step.proof != ReadProof::digest_at_end)
     return "a whole blob does not complete before its proof";
@@ -99,7 +100,8 @@ const char* broken_promise(const ReadRequest& request, const ReadFacts& facts,
     return "a tainted blob needs a swarm's proof";
   if (!facts.is_disk_writable && source == ReadSource::swarm) return "a sick disk gets nothing";
   if (!facts.is_shareable && is_of_cluster) return "other digests are not shared";
-  if (facts.origin == ReadFacts::Origin::forbidden && !is_copy) return "a forbidden host is left alone";
+  if (facts.origin == ReadFacts::Origin::forbidden && !is_copy)
+    return "a forbidden host is left alone";
   if (facts.trust != ReadFacts::Trust::all && !content::can_fall_back(request.client) &&
       content::is_lazy(request.kind) && step.proof == ReadProof::digest_later &&
       source == ReadSource::swarm)
@@ -131,7 +133,8 @@ void check_all_plans(ReadKind kind) {
   for (const ReadRequest& request : all_requests(kind)) {
     for (const ReadFacts& facts : combinations) {
       const char* promise = broken_promise(request, facts);
-      if (promise != nullptr && broken.empty()) broken = promise + (": " + sources_of(request, facts));
+      if (promise != nullptr && broken.empty())
+        broken = promise + (": " + sources_of(request, facts));
     }
   }
   CHECK(broken == "");
@@ -156,7 +159,8 @@ std::size_t longest_trail(const ReadRequest& request, const ReadFacts& facts,
 }  // namespace
 
 TEST_SUITE("node/blobs/read_planner") {
-  TEST_CASE("a pull turns from the cache to the swarm, and without room to holders and the origin") {
+  TEST_CASE(
+      "a pull turns from the cache to the swarm, and without room to holders and the origin") {
     const ReadRequest pull{.client = ReadClient::falls_back};
     CHECK(sources_of(pull, {}) == "swarm origin");
     CHECK(sources_of(pull, {.copy = ReadFacts::Copy::here, .holders = ReadFacts::Holders::some}) ==

@@ -162,7 +162,8 @@ TEST_SUITE("node/write_sync") {
     }
   }
 
-  TEST_CASE("after a restart of all, one node that may have run unseen outdates the records of all") {
+  TEST_CASE(
+      "after a restart of all, one node that may have run unseen outdates the records of all") {
     for (const std::size_t unseen : {0U, 1U, 2U, 3U}) {
       SyncRig rig(3);
       rig.are_journals_reliable = false;
