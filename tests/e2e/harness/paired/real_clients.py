@@ -6,6 +6,7 @@ import signal
 
 from ..clients.hub_clients import OLD_XET, HubClient, hashes_in
 from ..nodes.cluster import program
+from ..operations.commands import run_json
 from ..origins.image import sha256_file
 from ..runner.process import wait_for
 from ..servers.objects import BACKED, NODE_KEYS, s3, tool
@@ -59,11 +60,14 @@ class Client:
             "AWS_ENDPOINT_URL": s3(node).endpoint if node else origin.server.endpoint, "AWS_EC2_METADATA_DISABLED": "true"})
 
     def cancel(self):
-        """waggle gets Ctrl-C, on which it ends its job. The others are killed, as with a pod that is deleted."""
+        """waggle gets Ctrl-C, which a `warm` outlasts by design. The others are killed, as with a pod that is deleted."""
         if self._is_waggle:
             self.process.signal(signal.SIGINT)
             self.process.wait(30)
         self.process.kill()
+        if self._kind == "warm":
+            for job in run_json(self._node, "jobs")["jobs"]:
+                self._node.waggle("jobs", "cancel", str(job["id"]))  # it may have ended meanwhile
 
     def failure(self):
         """For a client that has ended: "" if it has succeeded with the right bytes."""
