@@ -13,7 +13,7 @@
 namespace waggle::node {
 namespace {
 
-/// A running proof pauses this long after a container's read, as a prefetch does.
+/// A running proof pauses this long after a container's miss, as a prefetch does.
 constexpr Duration proof_pause = std::chrono::milliseconds(500);
 /// For the proof of another node.
 constexpr Duration proof_wait_max = std::chrono::hours(1);
@@ -58,7 +58,7 @@ class SummingReader final : public content::WrappingReader {
 
 }  // namespace
 
-void LayerProofs::note_record(const Digest& layer) {
+void LayerProofs::note_records(const Digest& layer) {
   lookups_.keep(records_name(layer), {layer, 0, {}}, content::SharedLookups::Reach::cluster);
 }
 
@@ -79,14 +79,14 @@ std::shared_ptr<LayerProofs::Proof> LayerProofs::proof_of(const Digest& layer) {
 }
 
 void LayerProofs::note_read(const content::BlobRef& layer) {
-  read_at_ = steady_now();
   if (is_stopped_ || checksums_.contains(layer.digest) || layer.size > layer_bytes_max) return;
   const auto proof = proof_of(layer.digest);
   if (!proof || proof->reader) return;
   proof->blob = layer;  // the latest URL is the last to expire
-  if (++proof->read_count < reads_min || read_at_ < proof->rests_until ||
+  if (++proof->read_count < reads_min || steady_now() < proof->rests_until ||
       std::exchange(proof->is_running, true))
     return;
+  note_miss();
   spawn(executor_, prove_from_origin(proof));
 }
 
@@ -105,15 +105,15 @@ void LayerProofs::note_complete(const Digest& layer, std::uint64_t size) {
 }
 
 LayerProofs::Reader LayerProofs::watch(const Digest& layer, Reader reader) {
-  if (!lacks_proof(layer)) return reader;
+  // The name of its records may still be on its way.
   return std::make_unique<SummingReader>(std::move(reader), [this, layer](Checksums checksums) {
-    spawn(executor_, share(layer, std::move(checksums)));
+    if (lacks_proof(layer)) spawn(executor_, share(layer, std::move(checksums)));
   });
 }
 
 boost::asio::awaitable<bool> LayerProofs::await_quiet(std::weak_ptr<Proof> weak, Duration time) {
-  while (!weak.expired() && steady_now() < read_at_ + time)
-    co_await sleep_for(read_at_ + time - steady_now());
+  while (!weak.expired() && steady_now() < missed_at_ + time)
+    co_await sleep_for(missed_at_ + time - steady_now());
   co_return !weak.expired();
 }
 

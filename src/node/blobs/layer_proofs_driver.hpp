@@ -23,7 +23,7 @@ class LayerProofs {
 
   /// A layer without room is read from its origin after so many reads, like one that is prefetched.
   static constexpr unsigned reads_min = 4;
-  /// That read begins when containers have not read for this long.
+  /// That read begins when containers have had no miss for this long.
   static constexpr Duration quiet_time = std::chrono::seconds(10);
   /// After it has failed.
   static constexpr Duration rest_time = std::chrono::minutes(10);
@@ -37,8 +37,10 @@ class LayerProofs {
               content::SharedLookups& lookups, ops::Metrics& metrics)
       : executor_(std::move(executor)), store_(store), lookups_(lookups), metrics_(metrics) {}
 
-  /// This node has kept a record of the layer.
-  void note_record(const Digest& layer);
+  /// Containers read the layer in records.
+  void note_records(const Digest& layer);
+  /// A container has needed the origin.
+  void note_miss() { missed_at_ = steady_now(); }
   /// A container has read from the records of a layer that has no room. @pre its size is known
   void note_read(const content::BlobRef& layer);
   /// The cache has the proven layer.
@@ -77,7 +79,7 @@ class LayerProofs {
   std::map<Digest, std::shared_ptr<Proof>> proofs_;
   std::map<Digest, Checksums> checksums_;
   std::set<Digest> missed_;  ///< blobs of checksums whose announcement is not awaited again
-  TimePoint read_at_{};
+  TimePoint missed_at_{};
   bool is_stopped_ = false;
 };
 

@@ -133,7 +133,9 @@ std::unique_ptr<content::BlobReader> LayerRanges::read(
     std::unique_ptr<content::BlobReader> beside) {
   const mirror::ByteRange part{range.first,
                                std::min(range.last, blob.size.value_or(UINT64_MAX) - 1)};
-  const std::uint64_t run = layer_of(blob).runs.add(part.first, part.last + 1);
+  Layer& layer = layer_of(blob);
+  const std::uint64_t run = layer.runs.add(part.first, part.last + 1);
+  if (!std::exchange(layer.has_records, true)) proofs_.note_records(blob.digest);
   if (!choice.has_room && blob.size) proofs_.note_read(blob);
   auto reader = deps_.records.read(source_of(blob, choice.has_room), part, run, choice.ahead_end);
   return std::make_unique<AccompaniedReader>(std::move(reader), std::move(beside));
@@ -213,7 +215,7 @@ mirror::RangeSource LayerRanges::source_of(const content::BlobRef& blob, bool ha
                                                                               std::uint64_t bytes) {
     if (size <= limits::blob_bytes_max && !is_refuted(name))
       deps_.lookups.keep(name, {digest, size, {}}, content::SharedLookups::Reach::cluster);
-    proofs_.note_record(digest);
+    proofs_.note_miss();
     if (const auto observer = deps_.observer.lock()) observer->upstream_bytes(label, bytes);
   };
   source.checksums = [this, digest = blob.digest] { return proofs_.checksums_of(digest); };

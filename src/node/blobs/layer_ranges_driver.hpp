@@ -79,6 +79,7 @@ class LayerRanges {
     std::optional<std::uint64_t> probed_size;
     std::string origin_id;  ///< of its latest swarm
     TimePoint lacks_room_until{};
+    bool has_records = false;
   };
 
   /// @param has_room  a swarm can then take over from an origin that ignores ranges

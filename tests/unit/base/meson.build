@@ -1,5 +1,6 @@
 unit_programs += {'base': {'sources': files(
   'backoff_test.cpp',
+  'retries_test.cpp',
   'bitfield_test.cpp',
   'blob_layout_test.cpp',
   'bytes_test.cpp',

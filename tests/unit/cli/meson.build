@@ -2,6 +2,7 @@ unit_programs += {'cli': {'sources': files(
   'arguments_test.cpp',
   'bench_report_test.cpp',
   'live_test.cpp',
+  'proxy_variables_test.cpp',
   'table_test.cpp',
   'commands/progress_table_test.cpp',
   'objects_test.cpp',

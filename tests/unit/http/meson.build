@@ -11,6 +11,7 @@ unit_programs += {'http': {'sources': files(
   'client/host_policy_test.cpp',
   'client/lookup_history_test.cpp',
   'client/proxy_test.cpp',
+  'client/slow_servers_test.cpp',
   'client/trouble_log_test.cpp',
   'client/upstream_body_test.cpp',
   'client/upstream_failures_test.cpp',

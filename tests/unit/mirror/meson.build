@@ -5,6 +5,7 @@ unit_programs += {'mirror': {'sources': files(
   '../trees/file_filter_test.cpp',
   '../trees/file_ranges_test.cpp',
   'huggingface/hub_formats_test.cpp',
+  'huggingface/unproven_ranges_test.cpp',
   'huggingface/xet_test.cpp',
   'huggingface/hub_route_test.cpp',
   'huggingface/listing_choice_test.cpp',

@@ -14,7 +14,7 @@ bool KeptCalls::may_keep(const UpstreamHead& head, std::string_view json) {
     return false;
   // The ends of field names, and the marks of signed URLs and tokens.
   constexpr auto marks = std::to_array<std::string_view>(
-      {"token\"", "secret\"", "secrets\"", "password\"", "jwt\"", "key\"", "authorization\"",
+      {"token\"", "password\"", "jwt\"", "accesskey\"", "access_key\"", "authorization\"",
        "signature=", "sig=", "token=", "\"hf_", "\"eyj"});
   const std::string text = to_lower(json);
   return std::ranges::none_of(marks, [&](auto mark) { return text.find(mark) != text.npos; });

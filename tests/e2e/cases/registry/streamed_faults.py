@@ -60,7 +60,18 @@ def _(context):
     for node in (first, second):
         wait_for(lambda node=node: read_at(image, node, offset) == image.body[offset:offset + 8], 30,
                  f"{node.name} serves the right bytes")
-    expect_equal(second.metrics().total("waggle_name_records", kind="refutations"), 1, "the facts that are never evicted")
+
+
+@case("that a layer's records were wrong is a fact on every node, which is never evicted")
+def _(context):
+    image, offset = StreamedImage(context, 64 * MIB, has_digest=True), 45 * MIB
+    first, second = image.cluster(2).nodes
+    change_once(image, offset, lambda response: setattr(response, "body", bytes(BLOCK)))
+    read_at(image, first, 0, 1)
+    expect_equal(read_at(image, first, offset), bytes(8), "what the storage has sent")
+    for at in range(0, 8 * MIB, MIB):  # a scan, which completes the layer
+        read_at(image, first, at, MIB)
+    wait_for(lambda: second.metrics().total("waggle_name_records", kind="refutations") == 1, 30, "the fact arrives")
 
 
 @case("storage that ignores ranges sends a layer once, and not once for each read")

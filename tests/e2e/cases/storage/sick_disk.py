@@ -321,6 +321,26 @@ add_deletion_case("a bit of each journal has flipped", 2, None, True, "stop")
 add_deletion_case("the disk was read-only until the stop", 1, "read_only", False, "stop")
 
 
+@case("an object that was overwritten through a node on a read-only disk is not served after its next start")
+def _(context):
+    store = Store(context.scratch)
+    cluster = idle_nodes(context, 1, store, {"objects": {"buckets": {BACKED: {"revalidate": "never"}}}})
+    [node] = cluster.nodes
+    disk = SickDisk(context.scratch, node)
+    store.put("key", os.urandom(20_000))
+    cluster.start()
+    s3(node).read(BACKED, "key")
+    wait_for(lambda: complete_bytes(node) >= 20_000, 30, "the object is on the disk")
+    node.stop()
+    with disk.mounted_read_only():
+        node.start().wait_ready()
+        s3(node).put(BACKED, "key", b"new")
+        node.stop()
+    node.start().wait_ready()
+    expect_equal(s3(node).read(BACKED, "key"), b"new", "the object")
+    node.stop()
+
+
 @case("journals that a full disk has stopped are written again, so a restart fetches nothing")
 def _(context):
     world = AllPorts(context, 1).start()

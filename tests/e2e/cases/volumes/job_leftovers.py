@@ -1,17 +1,19 @@
 """Jobs beside a suspended command, a full disk, a large tree and files that were changed unseen."""
 
+import contextlib
+import ctypes
 import os
 import pathlib
+import select
 import signal
 import subprocess
 
 from harness.buckets.replicas import replica_path
 from harness.operations.commands import finish, run, start
-from harness.operations.hanging_fuse import HangingFuse
 from harness.operations.job_sources import JobSource
 from harness.operations.trees import describe_tree, write_tree
 from harness.origins.image import MIB
-from harness.runner.cases import case, expect, expect_equal
+from harness.runner.cases import Skip, case, expect, expect_equal
 from harness.runner.needs import needs_mounts
 from harness.runner.process import wait_for
 
@@ -85,6 +87,22 @@ def _(context):
     expect(get.written() == get.files and mount.written() == mount.files, "the files")
 
 
+@contextlib.contextmanager
+def opens_held(directory):
+    """Whoever opens the directory waits until the end. Yields a descriptor that is readable then. Source: fanotify(7)."""
+    class_content, mark_add, open_perm, on_dir, cwd = 4, 1, 0x10000, 0x40000000, -100
+    libc = ctypes.CDLL(None)
+    events = libc.fanotify_init(class_content | 1, os.O_RDONLY)  # 1: close on exec
+    if events < 0:
+        raise Skip("needs fanotify")
+    try:
+        if libc.fanotify_mark(events, mark_add, ctypes.c_uint64(open_perm | on_dir), cwd, bytes(directory)) != 0:
+            raise Skip("needs fanotify's permission events")
+        yield events
+    finally:
+        os.close(events)
+
+
 @case("umount answers although the tree cannot be deleted yet, and `ls` calls its blobs mounted")
 def _(context):
     needs_mounts()
@@ -100,8 +118,7 @@ def _(context):
     volumes = pathlib.Path(node.config["node"]["data_dir"], "volumes")
     (folder,) = (path for path in volumes.iterdir() if path.is_dir())
     (folder / "busy").mkdir()
-    context.scratch.defer(subprocess.run, ["umount", "--lazy", "--quiet", folder / "busy"])
-    fuse = HangingFuse(context.scratch, str(folder / "busy"))
-    with fuse.hanging():
+    with opens_held(folder / "busy") as events:
         run(node, "umount", place)
-        expect(fuse.unanswered, "nothing has delayed the deletion")
+        expect(select.select([events], [], [], 30)[0], "the deletion has not reached the directory that hangs")
+    wait_for(lambda: not folder.exists(), 30, "the tree is deleted")

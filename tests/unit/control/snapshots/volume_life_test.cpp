@@ -448,7 +448,7 @@ TEST_SUITE("control/volume_life") {
     core.start(now, 1, {});
     Trouble throttled("429", Trouble::Retry::later);
     throttled.pause = 7s;
-    for (int pause = 0; pause < JobCore::pauses_max; ++pause, now += 7s) {
+    for (int pause = 0; pause < 10; ++pause, now += 7s) {
       REQUIRE(core.poll_file(now) == 0);
       core.end_attempt(now, 0, throttled);
       CHECK_FALSE(core.poll_file(now + 6s));

@@ -113,11 +113,26 @@ TEST_SUITE("mirror/upstream_driver") {
     CHECK(server.connection_count() == 1);
   }
 
+  TEST_CASE("a patient request is answered by a rival if its own connection stays silent") {
+    std::atomic<int> count = 0;
+    const ScriptedServer server([&](const std::string&) -> Reply {
+      if (count++ == 0) return {""};
+      return {http_text("200 OK", "", "blob")};
+    });
+    auto config = config_for(server);
+    config.idle_timeout = 300ms;
+    Client client(config);
+    UpstreamTarget target{"r.test", "app", "/blob"};
+    target.is_patient = true;
+    CHECK(client.fetch(client.driver.get(target)).body == "blob");
+    CHECK(count >= 2);
+  }
+
   TEST_CASE("a redirect to another host is followed without the Authorization") {
     const ScriptedServer storage(
         [](const std::string&) -> Reply { return {http_text("200 OK", "", "blob")}; });
     const ScriptedServer registry([&](const std::string& request) -> Reply {
-      if (has(request, "/same"))
+      if (has(request, "GET /same"))
         return {http_text("307 Temporary Redirect", "Location: /moved\r\n", "")};
       if (has(request, "/moved")) return {http_text("200 OK", "", "moved")};
       return {http_text("302 Found", "Location: " + storage.origin() + "/store?sig=1\r\n",
@@ -133,6 +148,7 @@ TEST_SUITE("mirror/upstream_driver") {
     CHECK(stored.starts_with("GET /store?sig=1 "));
     CHECK_FALSE(has(stored, "Authorization"));
     CHECK(has(stored, "Range: bytes=5-"));
+    CHECK(has(stored, "Referer: " + registry.origin() + "/blob\r\n"));
     CHECK(has(registry.requests().at(0), "Authorization: Bearer secret"));
     target.path_and_query = "/same";
     CHECK(client.fetch(client.driver.get(target)).body == "moved");

@@ -84,4 +84,18 @@ TEST_SUITE("http/request_queue") {
     }
     CHECK(queue.deadline(100) == TimePoint() + RequestQueue::wait_max);
   }
+
+  TEST_CASE("parked requests leave their places to others, and take them again to send") {
+    constexpr std::size_t count = RequestQueue::unanswered_max;
+    RequestQueue queue = queue_with_running(100'000, count);
+    REQUIRE(queue.add({}, count, Port::objects) == RequestQueue::Verdict::wait);
+    queue.park(0);
+    queue.park(1);
+    CHECK(queue.poll_start({}) == count);
+    CHECK(queue.add({}, count + 1, Port::objects) == RequestQueue::Verdict::start);
+    queue.note_sending(0);
+    queue.remove(0);
+    queue.remove(1);
+    CHECK(queue.add({}, count + 2, Port::objects) == RequestQueue::Verdict::wait);
+  }
 }

@@ -139,7 +139,9 @@ TEST_SUITE("mirror/oci_driver") {
     CHECK(response.body.find("Content-Range: bytes 5-6/4000\r\n\r\n") != std::string::npos);
     CHECK(get("bytes=4000-4001,5000-").status == 416);
     std::string many = "bytes=0-0";
-    for (int i = 0; i < 8; ++i) many += ",1-1";
+    for (int i = 1; i < 1024; ++i) many += ",1-1";
+    CHECK(get(many.c_str()).status == 206);
+    many += ",1-1";
     CHECK(get(many.c_str()).status == 400);
     CHECK(get("bytes=500-0").status == 416);
   }

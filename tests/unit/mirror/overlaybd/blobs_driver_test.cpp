@@ -185,7 +185,7 @@ TEST_SUITE("mirror/blobs_driver") {
   }
 
   TEST_CASE("nothing hangs: 503 at the deadline, or what upstream said before it; a cut later") {
-    Node node(200ms);
+    Node node(20ms);
     const auto stuck = node.add(pattern(1000), {.open_hangs = true});
     const auto denied =
         node.add(pattern(1001), {.open_hangs = true, .upstream_said = MirrorError::no_credential});
