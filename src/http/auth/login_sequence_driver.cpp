@@ -210,7 +210,7 @@ asio::awaitable<void> LoginSequence::try_login(Login login) {
 void LoginSequence::note_refusal(const Login& login, boost::system::error_code why) {
   if (why == MirrorError::credential_refused && login.owner == Login::Owner::node)
     node_credential_refused_ = true;
-  auth_->note_refusal(refusal_key(login), why);
+  auth_->note_refusal(refusal_key(login), login.credential ? why : MirrorError::no_credential);
 }
 
 std::string LoginSequence::refusal_key(const Login& login) const {

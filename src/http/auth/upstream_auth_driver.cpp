@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "http/error.hpp"
 
 namespace waggle::mirror {
 namespace {
@@ -120,8 +121,10 @@ void UpstreamAuth::note_refusal(const std::string& what, boost::system::error_co
 
 boost::system::error_code UpstreamAuth::recent_refusal(const std::string& what) const {
   const auto found = refusals_.find(what);
-  if (found == refusals_.end() || steady_now() - found->second.at >= refused_for) return {};
-  return found->second.why;
+  if (found == refusals_.end()) return {};
+  const auto& [why, at] = found->second;
+  const Duration lasts = why == MirrorError::credential_refused ? refused_for : denied_for;
+  return steady_now() - at < lasts ? why : boost::system::error_code();
 }
 
 void UpstreamAuth::clear() {

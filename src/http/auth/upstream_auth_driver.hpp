@@ -41,6 +41,8 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
  public:
   /// A refused credential is not presented again for this long: registries lock accounts out.
   static constexpr Duration refused_for = std::chrono::seconds(10);
+  /// Any other refusal may be a passing error, so only the requests of that moment share it.
+  static constexpr Duration denied_for = std::chrono::milliseconds(500);
 
   explicit UpstreamAuth(std::shared_ptr<UpstreamPool> pool);
 
@@ -70,7 +72,7 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
 
   /// @param what  names the credential and what it was refused for
   void note_refusal(const std::string& what, boost::system::error_code why);
-  /// Success unless a refusal was noted within `refused_for`.
+  /// Success unless a refusal was noted within `refused_for` or `denied_for`.
   [[nodiscard]] boost::system::error_code recent_refusal(const std::string& what) const;
   void clear();
 

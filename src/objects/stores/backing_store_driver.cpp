@@ -264,12 +264,14 @@ std::variant<Listing, Error> listing_in(const Result<StoreReply>& reply,
                                         const StoreClient& client) {
   if (!reply) return client.failure(reply.error());
   if (auto error = error_in(*reply)) {
-    error->is_passing = reply->head.status >= 400 && is_transient_failure(error->status);
+    error->is_passing = reply->head.status / 100 != 3 && is_transient_failure(error->status);
     return *std::move(error);
   }
   auto listing = parse_listing(reply->body);
-  if (!listing) return client.failure(MirrorError::rejected);
-  return *std::move(listing);
+  if (listing) return *std::move(listing);
+  const bool is_cut = reply->body.find("<ListBucketResult") != std::string::npos &&
+                      reply->body.find("</ListBucketResult>") == std::string::npos;
+  return client.failure(is_cut ? MirrorError::short_body : MirrorError::rejected);
 }
 
 class SigningStore final : public BackingStore {

@@ -116,7 +116,7 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   if (state_.progress.is_under_way() || is_fully_received(blob()) || removed->lazy ||
       awaits_next_range) {
     close_at_ = now + linger();
-    if (!removed->lazy && !blob().is_provisional()) abandoned_at_ = now + tuning_.abandoned_after;
+    if (!removed->lazy) abandoned_at_ = now + tuning_.abandoned_after;
     if (state_.readers.are_sparse()) paused_at_ = now + tuning_.read_ahead_time;
   } else {
     close(now);

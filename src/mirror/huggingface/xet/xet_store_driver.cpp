@@ -55,6 +55,13 @@ bool is_forwarded_port(std::string_view host) {
   return address ? address->is_loopback() : parsed->host == "localhost";
 }
 
+constexpr BackoffPolicy storage_refusal_retries{std::chrono::milliseconds(250),
+                                                std::chrono::seconds(2), 7};
+
+bool is_refusal(boost::system::error_code error) {
+  return is_unauthorized(error) || error == MirrorError::not_found;
+}
+
 }  // namespace
 
 class XetStore::Exchange final : private HubReply {
@@ -219,17 +226,11 @@ class XetStore::Exchange final : private HubReply {
     if (spec && (!range || range->size() != size))
       co_return co_await refuse(416, {}, "waggle: ask for the range that the plan names");
     if (exchange_.request().is_head()) co_return begin(size, range);
-    const auto term = co_await read_term();
+    const auto term = co_await read_term_despite_refusals();
     if (!term && term.error() == MirrorError::rejected) co_return co_await refuse_wrong_file();
-    if (!term && (is_unauthorized(term.error()) || term.error() == MirrorError::not_found)) {
-      // While the Hub approves, the refusal is its storage's, and may pass.
-      const auto described = co_await hub_.refresh(route_, caller_, hub_patience);
-      const bool is_final =
-          described && described->record.status != 200 && described->record.status != 429;
+    if (!term && is_refusal(term.error()))
       co_return co_await refuse(
-          is_final ? 404 : 503, {},
-          "waggle: the Hub does not deliver this file: " + term.error().message());
-    }
+          404, {}, "waggle: the Hub does not deliver this file: " + term.error().message());
     if (!term) co_return co_await fail(term.error());
     served_.source = term->parts->parts().front().source;
     note_first_byte();
@@ -237,6 +238,20 @@ class XetStore::Exchange final : private HubReply {
     const auto sent = co_await write_xet_chunks(&exchange_, term->parts);
     if (!sent) co_return cut();
     served_.body_bytes = term->parts->size();
+  }
+
+  /// While the Hub approves the caller, a refusal is its storage's, and may pass. The client is
+  /// told only of one that lasts, because it would go on asking for minutes after a 503.
+  content::Async<XetTerms::Term> read_term_despite_refusals() {
+    for (Backoff backoff(storage_refusal_retries);;) {
+      auto term = co_await read_term();
+      if (term || !is_refusal(term.error()) || backoff.is_exhausted()) co_return term;
+      const auto described = co_await hub_.refresh(route_, caller_, hub_patience);
+      if (!described || described->record.status == 429) co_return MirrorError::unavailable;
+      if (described->record.status != 200 || exchange_.client_gone()) co_return term;
+      const Duration delay = backoff.next_delay();
+      co_await sleep_for(delay);
+    }
   }
 
   content::Async<XetTerms::Term> read_term() {

@@ -181,17 +181,34 @@ def _(context):
     held, other = hub.add("org/held", model_files()), hub.add("org/other", model_files())
     first, second = context.cluster(hub, 2, hub.config(revalidate="1ms")).nodes
     expect_snapshot(first.huggingface, held)
-    hub.throttle(200)
+    hub.throttle(65)
     expect_equal(http_request("HEAD", file_url(first.huggingface, other, "config.json")).status, 429, "status")
     # A node that has not heard of the pause would ask the Hub, so give gossip many of its rounds.
     time.sleep(1.5)
     answer = http_request("HEAD", file_url(second.huggingface, other, "vocab.txt"))
     expect_equal(answer.status, 429, "status on the second node")
-    expect(0 < int(answer.headers["retry-after"]) <= 201, f"Retry-After: {answer.headers['retry-after']}")
+    expect(0 < int(answer.headers["retry-after"]) <= 66, f"Retry-After: {answer.headers['retry-after']}")
     expect_equal(hub.count(status=429), 1, "requests that reached the Hub during the pause")
     expect_snapshot(second.huggingface, held)
     # The API has its own quota, and the Hub must confirm the limit before a branch's old commit is served.
     expect_equal(hub.count(status=429), 3, "requests after a snapshot of a branch")
+
+
+@case("during a pause too long to wait for, a node asks the Hub once a second, and so learns that the limit has ended")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    url = file_url(context.cluster(hub, 1, hub.config()).nodes[0].huggingface, repo, "config.json")
+    hub.throttle(200)
+    began = time.monotonic()
+    for _ in range(50):
+        answer = http_request("HEAD", url)
+        expect_equal(answer.status, 429, "status")
+        expect(70 < int(answer.headers["retry-after"]) <= 201, f"Retry-After: {answer.headers['retry-after']}")
+    expect(hub.count(status=429) <= 1 + time.monotonic() - began, f"{hub.count(status=429)} of 50 requests reached the Hub")
+    hub.throttle(0)
+    time.sleep(1.1)
+    expect_equal(http_request("HEAD", url).status, 200, "status after the limit")
 
 
 def peak_memory(node):

@@ -6,6 +6,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import subprocess
 import urllib.parse
 
 from harness.clients.basic import HOST, http_get, http_request
@@ -15,8 +16,10 @@ from harness.mocks.mock_hub import MockHub
 from harness.mocks.mock_pulls import ask, new_image
 from harness.mocks.mock_registry import BasicAuth, MockRegistry, Response, TokenAuth, basic, redirect
 from harness.mocks.store import blobs_url
+from harness.nodes.cluster import program
 from harness.operations import leaks
 from harness.runner.cases import case, expect, expect_equal
+from harness.runner.process import program_environment
 from harness.servers.objects import s3, write_private
 
 
@@ -146,15 +149,27 @@ def read_urls(node, upstreams, verdict):
     return urls
 
 
+def printed_by(node, words):
+    """Both streams of a verb, until it ends or says that it goes on trying a failing server."""
+    printed = b""
+    with subprocess.Popen([program("waggle"), "--api", node.socket, *words], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, env=program_environment()) as verb:
+        for line in verb.stdout:
+            printed += line
+            if b"; trying again" in line:
+                verb.terminate()
+    return printed
+
+
 def shown_by(node, subjects):
     """{place: bytes} of the verbs, and of the API after them."""
     shown = {}
     verbs = [("doctor", "--config", node.config_path), ("ls",), *((verb, subject) for subject in subjects
                                                                  for verb in ("explain", "warm"))]
     for number, words in enumerate(verbs):
-        ran = node.waggle(*words)
-        expect(ran.stdout or ran.stderr, f"{node.name}: waggle {words[0]} printed nothing")
-        shown[f"{node.name} waggle {words[0]} ({number})"] = (ran.stdout + ran.stderr).encode()
+        printed = printed_by(node, words)
+        expect(printed, f"{node.name}: waggle {words[0]} printed nothing")
+        shown[f"{node.name} waggle {words[0]} ({number})"] = printed
     return shown | leaks.api_answers(node, subjects)
 
 

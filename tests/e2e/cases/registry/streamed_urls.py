@@ -24,7 +24,8 @@ for name, outage in OUTAGES.items():
     @case(f"only an accepted URL stays good while its server {name}")
     def _(context, begin_outage=outage):
         image = StreamedImage(context, MIB)
-        [node], url = image.cluster(1).nodes, image.signed_url()
+        # A silent server is waited for 30 times this long.
+        [node], url = image.cluster(1, {"mirror": {"first_byte": "500ms"}}).nodes, image.signed_url()
         image.expect_served(node, url, "before the outage", Authorization="Bearer a")
         begin_outage(image.storage)
         outlast_url_check()
