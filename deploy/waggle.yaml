@@ -45,7 +45,7 @@ upstream:
   allow_local: []               # host[:port] globs that may resolve to loopback, link-local, multicast or metadata addresses
   in_flight_per_host: 64        # most requests that the whole cluster has open at one registry host, 1 to 4096; the same on all nodes
   connect_timeout: 3s           # for each of DNS, TCP, proxy and TLS
-  idle_timeout: 10s             # until the response headers are complete, then between two reads
+  idle_timeout: 10s             # for the response headers, then between two reads; a multiple of it for clients without a fallback
   docker_config: ""             # a docker config.json with credentials; read again whenever a registry refuses one
   credential_provider_config: ""   # kubelet's --image-credential-provider-config; its providers are asked last
   credential_provider_dir: ""   # kubelet's --image-credential-provider-bin-dir

@@ -46,8 +46,7 @@ class StoredListings {
   [[nodiscard]] bool has_folder(const HubRoute& route, const HubCaller& caller) const;
   /// By the content::VersionChoice. Null if none can be read.
   /// @param blobs  from find()
-  /// @param head  the branch's last known commit. A whole listing of it goes first, because a
-  /// branch
+  /// @param head  the branch's last known commit. A whole listing of it goes first: a branch
   ///              can move back.
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> choose(
       std::vector<ListingBlob> blobs, BlobOwner owner, std::string head = {});

@@ -223,3 +223,13 @@ def _(context):
     wait_for(lambda: node.api(f"blobs/{blob.digest}")["complete"], 20, "complete")
     expect_equal(http_get(url, {"Range": "bytes=5-9"}).status, 206, "ranges are served again")
     expect_tainted(context, node, blob.digest)
+
+
+@case("a no_proxy that Python obeys and hf_xet does not is reported, with the form that works")
+def _(context):
+    node = context.cluster(context.registry(), 1).nodes[0]
+    for no_proxy, is_wrong in (("127.0.0.1:30002", True), ("*", True), ("localhost,127.0.0.1", False)):
+        found = doctor(context, node, variables={"http_proxy": NoRegistry.endpoint, "no_proxy": no_proxy})[1]
+        expect_equal("proxy" in found, is_wrong, f"a finding for no_proxy={no_proxy}")
+        if is_wrong:
+            expect_finding(found, "proxy", "warn", "add 127.0.0.1 to no_proxy", no_proxy)

@@ -60,6 +60,7 @@ def add_fault_case(fault, state, check, level, words):
             expect(state in world.sick.waggle("status").stdout, "`waggle status` does not name the state")
             explained = json.loads(world.sick.waggle("explain", "--json", contents[0].digest).stdout)
             expect_equal(explained["disk_state"], state, "explain")
+            expect("stream" in [step["source"] for step in explained["plan"]], f"the plan: {explained['plan']}")
             expect_diagnosis(doctor(context, world.sick)[1], check, level, [words], [])
             expect_equal(world.peer.alive_members(), 2, "live members")
             if state != "full":

@@ -23,13 +23,13 @@ def containerd_files(context, mirror, hosts=None, config=True):
     return path
 
 
-def doctor(context, node, *args, containerd=None, root=None):
+def doctor(context, node, *args, containerd=None, root=None, variables=None):
     """(exit code, {check: its findings that are not ok}, all findings)"""
     containerd = containerd or containerd_files(context, node.mirror)
     ran = subprocess.run(
         [program("waggle"), "doctor", "--api", node.socket, "--json", "--config", node.config_path,
          "--containerd-config", containerd, "--containerd-root", root or context.scratch.dir("no-containerd"), *args],
-        capture_output=True, text=True, timeout=30, env=clean_environment())
+        capture_output=True, text=True, timeout=30, env=clean_environment() | (variables or {}))
     expect(ran.returncode in (0, 1), f"exit {ran.returncode}: {ran.stderr}")
     document = json.loads(ran.stdout)
     found = {}
