@@ -76,7 +76,8 @@ std::string savings_text(const nlohmann::ordered_json& status) {
   const std::string text = format_bytes(saved) + " of upstream traffic";
   if (total == 0) return text;
   const double share = static_cast<double>(saved) / static_cast<double>(total);
-  return fmt::format("{} ({}% of {})", text, static_cast<int>(100 * share), format_bytes(total));
+  const long percent = std::min(std::lround(100 * share), saved < total ? 99L : 100L);
+  return fmt::format("{} ({}% of {})", text, percent, format_bytes(total));
 }
 
 namespace {

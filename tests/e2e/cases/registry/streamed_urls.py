@@ -25,7 +25,7 @@ for name, outage in OUTAGES.items():
     def _(context, begin_outage=outage):
         image = StreamedImage(context, MIB)
         # A silent server is waited for 30 times this long.
-        [node], url = image.cluster(1, {"mirror": {"first_byte": "500ms"}}).nodes, image.signed_url()
+        [node], url = image.cluster(1, {"upstream": {"idle_timeout": "500ms"}}).nodes, image.signed_url()
         image.expect_served(node, url, "before the outage", Authorization="Bearer a")
         begin_outage(image.storage)
         outlast_url_check()
