@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/io/async_driver.hpp"
+#include "http/demand.hpp"
 #include "http/error.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -43,6 +44,17 @@ class CallbackGate {
     co_return state_->result.has_value();
   }
   [[nodiscard]] bool is_done() const { return state_->result.has_value(); }
+
+  /// As wait(), but ends with MirrorError::canceled when the demand does.
+  boost::asio::awaitable<Result<T>> wait_while(const Demand* demand, TimePointSteady deadline) {
+    while (*demand && deadline - std::chrono::steady_clock::now() > demand_check_period) {
+      const bool is_over =
+          co_await is_done_by(std::chrono::steady_clock::now() + demand_check_period);
+      if (is_over) break;
+      if (has_ended(*demand)) co_return MirrorError::canceled;
+    }
+    co_return co_await wait(deadline);
+  }
 
   /// The callback's result, or MirrorError::timeout at `deadline`.
   boost::asio::awaitable<Result<T>> wait(TimePointSteady deadline) {

@@ -15,6 +15,7 @@
 #include "node/blobs/stream_queue_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
 #include "node/blobs/swarm_table_driver.hpp"
+#include "node/blobs/unproven_partials.hpp"
 #include "node/core/distributor.hpp"
 #include "ops/metrics.hpp"
 
@@ -90,6 +91,8 @@ class ReadRunner {
   [[nodiscard]] Reader from_records(const Read& read);
   [[nodiscard]] Reader from_swarm(const content::BlobRef& blob, const Range& range,
                                   const std::string& origin_id);
+  /// Removes a partial file that should be replaced. True if the one that stays may be wrong.
+  bool vet_partial(const content::BlobRef& blob, const std::string& origin_id);
   /// @param beside  see OriginReader
   [[nodiscard]] Reader from_origin(const Read& read, Reader beside);
   [[nodiscard]] Reader join_stream(const Read& read, std::uint64_t size);
@@ -103,6 +106,7 @@ class ReadRunner {
   ReadFacts::Trust trust_;
   Duration first_byte_;  ///< mirror.first_byte
   std::uint64_t stream_count_ = 0;
+  UnprovenPartials partials_;
 };
 
 /// By mirror.lazy_reads and transfer.early_bytes.

@@ -22,6 +22,7 @@ namespace waggle::mirror {
 struct WantedVersion {
   std::string etag;  ///< for If-Match
   std::string id;    ///< see ObjectVersion::id()
+  Demand demand{};   ///< see UpstreamTarget
 };
 
 /// Immutable. It may hold a signed URL or a client's credential, which only hashes of leave the

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct ObjectVersions::Flight {
   ObjectRecords::Recalled recalled;
   std::optional<VersionProbe> probe;
   std::vector<content::Callback<Resolution>> waiting;
+  std::vector<Demand> demands;  ///< of the readers that wait for a slow server
 
   /// The answer's own bytes, or else the record's if they are of that version.
   [[nodiscard]] const Excerpt& bytes_of(const KnownVersion& known, const Excerpt& own) const {
@@ -64,26 +66,40 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
       source->server,      deps_.records != nullptr && source->is_s3,
       intent.needs_server, !intent.range};
   if (auto cached = table_.find(steady_now(), query)) co_return *std::move(cached);
-  CallbackGate<Resolution> gate(executor_);
-  enter(table_.join(steady_now(), query), std::move(source), intent, gate.callback());
-  const bool is_done =
-      co_await gate.is_done_by(std::chrono::steady_clock::now() + VersionTable::hang_time_min);
-  if (auto stale = is_done ? std::nullopt : table_.find(steady_now(), query))
-    co_return *std::move(stale);
-  const auto resolution = co_await gate.wait(std::chrono::steady_clock::time_point::max());
-  co_return resolution.value();
+  // Stale versions of other members are searched for only after a timeout, so that must be short.
+  for (bool is_patient = source->stale_if_error == Duration::zero();; is_patient = true) {
+    CallbackGate<Resolution> gate(executor_);
+    enter(table_.join(steady_now(), query), source, intent, gate.callback(),
+          is_patient && !intent.has_fallback);
+    const bool is_done =
+        co_await gate.is_done_by(std::chrono::steady_clock::now() + VersionTable::hang_time_min);
+    if (auto stale = is_done ? std::nullopt : table_.find(steady_now(), query))
+      co_return *std::move(stale);
+    auto resolution =
+        co_await gate.wait_while(&intent.demand, std::chrono::steady_clock::time_point::max());
+    if (!resolution) co_return Resolution{nullptr, 0, resolution.error()};
+    if (is_patient || intent.has_fallback || resolution->error != MirrorError::timeout)
+      co_return *std::move(resolution);
+  }
 }
 
 void ObjectVersions::enter(const VersionTable::FlightId& id,
                            std::shared_ptr<const ObjectSource> source, const ReadIntent& intent,
-                           content::Callback<Resolution> done) {
+                           content::Callback<Resolution> done, bool is_patient) {
   std::shared_ptr<Flight>& flight = flights_[id];
-  if (flight) return flight->waiting.push_back(std::move(done));
-  flight = std::make_shared<Flight>();
+  const bool is_new = !flight;
+  if (is_new) flight = std::make_shared<Flight>();
+  flight->waiting.push_back(std::move(done));
+  if (is_patient) flight->demands.push_back(intent.demand);
+  if (!is_new) return;
   flight->id = id;
   flight->source = std::move(source);
   flight->intent = intent;
-  flight->waiting.push_back(std::move(done));
+  flight->intent.demand = [this, weak = std::weak_ptr(flight)] {
+    const auto open = weak.lock();
+    return open && !std::ranges::all_of(open->demands, has_ended) &&
+           !table_.has_fallback(steady_now(), open->id);
+  };
   spawn(executor_, run(flight));
 }
 
@@ -177,7 +193,7 @@ void ObjectVersions::land(Flight& flight) {
   flight.recalled = {};  // ends the claim
   flights_.erase(flight.id);
   for (const auto& done : flight.waiting) done(resolution);
-  if (follow_up) enter(*follow_up, flight.source, {}, [](const Result<Resolution>&) {});
+  if (follow_up) enter(*follow_up, flight.source, {}, [](const Result<Resolution>&) {}, false);
 }
 
 }  // namespace waggle::mirror

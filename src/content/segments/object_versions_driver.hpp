@@ -46,8 +46,9 @@ class ObjectVersions {
   struct Flight;
 
   /// Adds a reader to the flight, and starts it if it is new.
+  /// @param is_patient  the reader waits for a slow server
   void enter(const VersionTable::FlightId& id, std::shared_ptr<const ObjectSource> source,
-             const ReadIntent& intent, content::Callback<Resolution> done);
+             const ReadIntent& intent, content::Callback<Resolution> done, bool is_patient);
   boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
   boost::asio::awaitable<void> find_record(Flight* flight);
   boost::asio::awaitable<void> ask_cluster(Flight* flight);

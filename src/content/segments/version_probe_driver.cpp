@@ -70,7 +70,8 @@ VersionProbe::VersionProbe(Deps deps, std::shared_ptr<const ObjectSource> source
     : deps_(deps),
       source_(std::move(source)),
       before_(std::move(before)),
-      opening_(choose_opening(intent)) {}
+      opening_(choose_opening(intent)),
+      demand_(intent.demand) {}
 
 std::optional<VersionProbe::Opening> VersionProbe::choose_opening(const ReadIntent& intent) const {
   // If the object is being read, another node may be fetching this segment right now.
@@ -110,7 +111,8 @@ std::unique_ptr<UpstreamRequest> VersionProbe::make_request() {
   const bool is_direct = !is_segment || deps_.fetches->expects_small(*source_);
   std::uint64_t bytes = range ? 1 : 0;
   if (opening_) bytes = is_direct ? ObjectRecords::tail_bytes_max : segment_bytes;
-  return source_->control->govern({source_->server, bytes, is_direct}, source_->request(range, {}));
+  return source_->control->govern({source_->server, bytes, is_direct},
+                                  source_->request(range, {{}, {}, demand_}));
 }
 
 boost::asio::awaitable<Resolution> VersionProbe::run() {

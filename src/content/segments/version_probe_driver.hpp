@@ -17,6 +17,8 @@ struct ReadIntent {
   std::optional<RangeSpec> range;  ///< nullopt: nothing, or it depends on the version
   bool wants_checksums = false;    ///< which S3 sends only with the whole object, or to a HEAD
   bool needs_server = false;       ///< as in VersionQuery
+  bool has_fallback = false;       ///< the caller has an answer in case the server fails
+  Demand demand{};                 ///< of the client; for a VersionProbe, of its request
 };
 
 /// One question, asked once. It must outlive run().
@@ -59,6 +61,7 @@ class VersionProbe {
   std::shared_ptr<const ObjectSource> source_;
   std::shared_ptr<KnownVersion> before_;
   std::optional<Opening> opening_;
+  Demand demand_;
   TimePoint sent_at_{};
   std::unique_ptr<UpstreamRequest> request_;
   std::unique_ptr<RangeStream> stream_;

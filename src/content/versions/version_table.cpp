@@ -179,6 +179,11 @@ bool VersionTable::serve_stale(TimePoint now, Flight& flight) {
   return true;
 }
 
+bool VersionTable::has_fallback(TimePoint now, const FlightId& id) const {
+  const Flight& flight = flights_.at(id);
+  return !flight.is_refuted && judge(now, flight.query, flight.last) != Verdict::unusable;
+}
+
 bool VersionTable::is_only_flight(const FlightId& id) const {
   const auto first = flights_.lower_bound({id.name, 0});
   return std::next(first) == flights_.upper_bound({id.name, UINT64_MAX});

@@ -76,6 +76,8 @@ class VersionTable {
 
   [[nodiscard]] Step next(TimePoint now, const FlightId& id);
   [[nodiscard]] content::RecordQuery record_query(TimePoint now, const FlightId& id) const;
+  /// True if a stale version answers in case the server fails.
+  [[nodiscard]] bool has_fallback(TimePoint now, const FlightId& id) const;
   [[nodiscard]] std::uint64_t sharing_key(const FlightId& id) const;
   /// The last version that the flight knows of, even if it is outdated; may be null.
   [[nodiscard]] std::shared_ptr<KnownVersion> last_version(const FlightId& id) const;

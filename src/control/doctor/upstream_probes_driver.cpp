@@ -150,7 +150,7 @@ void UpstreamProbes::probe_bucket(mirror::s3::BackingStore& store) {
                      {},
                      false});
   // A listing, because the response to HEAD has no error code.
-  auto request = store.request("GET", "", {{"list-type", "2"}, {"max-keys", "1"}}, {});
+  auto request = store.request("GET", "", {{"list-type", "2"}, {"max-keys", "1"}}, {}, {});
   examination_->start(await_bucket(examination_, buckets.size() - 1, keep(std::move(request))));
 }
 

@@ -227,7 +227,7 @@ asio::awaitable<Result<T>> LoginSequence::await_callback(Operation operation) {
   // A token server or a helper gets the time that a request gets.
   const UpstreamConfig& config = route_.rules->config;
   const auto deadline = std::chrono::steady_clock::now() + 3 * config.connect_timeout +
-                        std::max(config.idle_timeout, route_.last_resort_wait);
+                        std::max(config.idle_timeout, route_.token_wait);
   auto result = co_await gate.wait(deadline);
   cancel_wait_ = nullptr;
   co_return result;

@@ -61,7 +61,7 @@ asio::awaitable<Result<TokenReply>> ask_token_server(std::shared_ptr<UpstreamPoo
                                                      UpstreamRoute route, UpstreamMessage message) {
   UpstreamChannel channel(pool);
   for (std::size_t redirects = 0; redirects <= limits::upstream_redirects_max; ++redirects) {
-    message.silence_max = route.last_resort_wait;
+    message.silence_max = route.token_wait;
     const auto head = co_await channel.send(route, message);
     if (!head) co_return head.error();
     auto body = co_await channel.read_all(limits::token_body_bytes_max);

@@ -41,8 +41,8 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
  public:
   /// A refused credential is not presented again for this long: registries lock accounts out.
   static constexpr Duration refused_for = std::chrono::seconds(10);
-  /// Any other refusal may be a passing error, so only the requests of that moment share it.
-  static constexpr Duration denied_for = std::chrono::milliseconds(500);
+  /// Any other refusal may be a passing error, so it ends before a job asks again.
+  static constexpr Duration denied_for = std::chrono::milliseconds(100);
 
   explicit UpstreamAuth(std::shared_ptr<UpstreamPool> pool);
 

@@ -2,6 +2,7 @@
 #include "http/client/patient_request_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "http/error.hpp"
 
 #include <utility>
 #include <vector>
@@ -26,6 +27,7 @@ class RequestRace : public std::enable_shared_from_this<RequestRace> {
     auto head = co_await first->start();
     self->end_race();
     if (self->rival_head_) co_return *std::move(self->rival_head_);
+    if (self->is_unwanted_) co_return MirrorError::timeout;
     const PatientRequestPlan& plan = self->plan_;
     const TimePoint now = steady_now();
     if (head && now - began > plan.race_after)
@@ -45,6 +47,8 @@ class RequestRace : public std::enable_shared_from_this<RequestRace> {
     on_timer(timer_, [weak = weak_from_this()](boost::system::error_code canceled) {
       const auto self = weak.lock();
       if (!self || canceled || self->has_ended_) return;
+      self->is_unwanted_ = steady_now() >= self->plan_.waits_until && has_ended(self->plan_.demand);
+      if (self->is_unwanted_) return self->cancel();
       if (self->rivals_.size() == rivals_max) {
         self->rivals_.front()->cancel();
         self->rivals_.erase(self->rivals_.begin());
@@ -77,6 +81,7 @@ class RequestRace : public std::enable_shared_from_this<RequestRace> {
   std::optional<UpstreamHead> rival_head_;
   asio::steady_timer timer_;
   bool has_ended_ = false;
+  bool is_unwanted_ = false;
 };
 
 class PatientRequest final : public UpstreamRequest {

@@ -17,6 +17,8 @@ struct PatientRequestPlan {
   std::shared_ptr<SlowServers> servers;
   std::string server;
   Duration race_after{};  ///< unless the server is known to be slower
+  Demand demand{};
+  TimePoint waits_until{};  ///< even without demand
 };
 
 [[nodiscard]] std::unique_ptr<UpstreamRequest> make_patient_request(PatientRequestPlan plan);

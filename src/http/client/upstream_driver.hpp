@@ -10,6 +10,7 @@
 #include "http/auth/auth_challenge.hpp"
 #include "http/auth/credential_provider.hpp"
 #include "http/client/upstream_failures.hpp"
+#include "http/demand.hpp"
 #include "http/range.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -106,6 +107,8 @@ struct UpstreamTarget {
   /// limits::upstream_head_patience times the idle timeout; further requests race a late one, in
   /// case its connection is dead. A body may trickle if the server's others do too.
   bool is_patient = false;
+  /// A patient request times out like any other once this has ended.
+  Demand demand{};
   /// Retry-After neither holds this request back nor pauses others: the caller's client retries.
   bool ignores_pauses = false;
   /// The content never changes, so this range may go straight to where the same request was lately

@@ -214,6 +214,7 @@ class RunningRequest {
     route_ = *std::move(route);
     route_.can_fall_back = target_.can_fall_back;
     route_.last_resort_wait = target_.silence_max;
+    route_.token_wait = patience(limits::upstream_body_patience);
     url_ = {route_.endpoint.origin, route_.endpoint.path_for(path), {}};
     return boost::system::in_place_value;
   }
@@ -593,9 +594,13 @@ std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services
         std::move(services), std::move(method), std::move(target)));
   }
   const std::size_t path_at = target.url.find('/', std::string_view("https://").size());
-  PatientRequestPlan plan{services.pool->executor, nullptr, services.slow_servers,
+  PatientRequestPlan plan{services.pool->executor,
+                          nullptr,
+                          services.slow_servers,
                           target.registry + target.url.substr(0, path_at),
-                          services.rules->config.idle_timeout};
+                          services.rules->config.idle_timeout,
+                          target.demand,
+                          steady_now() + target.silence_max};
   plan.make = [services = std::move(services), method = std::move(method),
                target = std::move(target)] {
     return std::make_unique<RequestHandle>(

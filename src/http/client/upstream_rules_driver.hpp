@@ -45,6 +45,7 @@ struct UpstreamRoute {
   /// Not zero: the request is its client's last resort. DNS may take this long, and an earlier
   /// timeout does not shorten the wait for a connection.
   Duration last_resort_wait{};
+  Duration token_wait{};  ///< for a token server's answer, if longer than the idle timeout
 
   /// @param as_node  the node's client certificate may be presented
   [[nodiscard]] static Result<UpstreamRoute> to_registry(

@@ -263,6 +263,7 @@ asio::awaitable<void> HttpConnection::answer() {
     if (!may_start) co_return;
   }
   co_await run_handler();
+  ++answered_count;
   client_watch_.emit(asio::cancellation_type::terminal);
   client_gone_callback = nullptr;
   if (!closed_) co_await finish_answer();

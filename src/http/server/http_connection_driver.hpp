@@ -77,6 +77,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   bool cut = false;
   bool client_checks_length = false;
   bool client_gone = false;
+  std::uint64_t answered_count = 0;  ///< of requests whose handler has returned
   std::function<void()> client_gone_callback;
   bool repeats = false;  ///< the request has the target of the one before, and lanes exist
   std::optional<FileOffer> offer;

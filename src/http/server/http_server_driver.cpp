@@ -152,6 +152,15 @@ bool HttpExchange::repeats() const { return connection_.repeats; }
 void HttpExchange::offer(FileOffer offer) { connection_.offer = std::move(offer); }
 void HttpExchange::cut() { connection_.cut = true; }
 void HttpExchange::park() { connection_.park(); }
+Demand HttpExchange::demand() const {
+  return [weak = connection_.weak_from_this(), number = connection_.answered_count] {
+    const auto connection = weak.lock();
+    if (!connection || connection->answered_count != number || connection->client_gone)
+      return false;
+    connection->park();
+    return true;
+  };
+}
 void HttpExchange::disconnect() { connection_.close(); }
 void HttpExchange::cut_without_reset() { connection_.client_checks_length = true; }
 void HttpExchange::on_client_gone(std::function<void()> callback) {

@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "http/demand.hpp"
 #include "http/server/browser_guard.hpp"
 #include "http/server/client_limits.hpp"
 #include "http/server/lasting_file.hpp"
@@ -110,6 +111,9 @@ class HttpExchange {
   void cut();
   /// See RequestQueue::park().
   void park();
+  /// Lasts while the client waits for this response. Only a request that waits for shared
+  /// work is asked about, so asking parks it.
+  [[nodiscard]] Demand demand() const;
   /// Closes the connection now, which also ends a write that waits for the client.
   void disconnect();
   /// For a client that checks the length of a body, and may resume it only after a normal close. A

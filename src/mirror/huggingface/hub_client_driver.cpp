@@ -249,6 +249,7 @@ HubQuestion HubClient::git_question(const HubRoute& file, const HubCaller& calle
   question.valid_for = token_valid_for;
   question.owner = owner_of(file, caller);
   question.pause_max = caller.pause_max;
+  question.demand = caller.demand;
   question.is_for_all_scopes = true;
   question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
                     described, on_described = std::move(on_described)] {
@@ -318,6 +319,7 @@ HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& ca
   question.quota = caller.quota_of(route.target());
   question.name = name_of(route, question.scope);
   question.pause_max = caller.pause_max;
+  question.demand = caller.demand;
   question.valid_for = is_commit(route.revision) ? token_valid_for : settings_.revalidate;
   return question;
 }
@@ -422,7 +424,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   if (const auto wait = wait_before_listing(route, caller)) {
     const Duration time = std::min(*wait, patience);
     if (time > Duration::zero()) answer = co_await ask_hub(route, caller, question, time, true);
-    if (is_final_answer(answer)) co_return answer;
+    if (is_final_answer(answer) || answer.error() == MirrorError::canceled) co_return answer;
     if (time > Duration::zero() && !answer) listings_.note_failure(steady_now());
     const auto stored = co_await from_listing(route, caller, "");
     // The Hub's own document about the same commit may have more fields.
@@ -440,7 +442,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   const bool has_fallback = fallback().has_value();
   if (has_fallback) patience = std::min(patience, hub_time);
   answer = co_await ask_hub(route, caller, question, patience, has_fallback);
-  if (is_final_answer(answer)) co_return answer;
+  if (is_final_answer(answer) || answer.error() == MirrorError::canceled) co_return answer;
   // A listing may have arrived, or a newer commit may have been lost, while the Hub was asked.
   const auto stored = co_await from_listing(route, caller, "");
   if (stored) co_return *stored;
@@ -459,6 +461,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask_hub(HubRoute route, HubCaller 
   // stale.
   if (answer && answer->record.status == 429 && !is_commit(route.revision) && has_fallback)
     answer = co_await question.fetch();
+  if (answer && answer->record.status == 401) calls_.forget_all(caller);
   if (answer && answer->record.status != 429) {
     keep_implied(route, caller, *answer);
     // A remembered approval may be older than the refusal.

@@ -109,6 +109,7 @@ asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::s
     UpstreamTarget raw;
     raw.url = url->to_string();
     raw.is_raw = raw.ignores_pauses = raw.is_patient = true;
+    raw.demand = caller.demand;
     if (target.starts_with("/api/")) raw.silence_max = std::chrono::minutes(1);
     if (url->origin == hub) raw.authorization = caller.authorization;
     auto request = upstream_.request(method, std::move(raw));

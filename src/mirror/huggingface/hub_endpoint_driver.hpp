@@ -33,6 +33,7 @@ struct HubCaller {
   Duration pause_max = Duration::max();
   /// It asks only about files at or below this path, so a listing of just those may answer it.
   std::string folder{};
+  Demand demand{};  ///< of the client for which it asks
 
   /// A hash that stands for the token in names. Callers of one scope share the Hub's answers.
   [[nodiscard]] std::string scope() const;

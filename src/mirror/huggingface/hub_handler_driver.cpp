@@ -400,6 +400,7 @@ class HubExchange final : private HubReply {
 
   void note_proxied_status(unsigned status) {
     served_.status = status;
+    if (status == 401) hub_.calls().forget_all(caller_);
     if (is_kept_call() && status / 100 == 4 && status != 408 && status != 429)
       hub_.calls().forget(target_, caller_);
   }

@@ -59,8 +59,15 @@ asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duratio
   CallbackGate<HubAnswer> gate(executor);
   flight->waiting.push_back({deadline, gate.callback()});
   if (is_new) spawn(executor, run(flight));
-  auto answer = co_await gate.wait(std::chrono::steady_clock::now() + patience);
-  if (!answer && answer.error() == MirrorError::timeout) failed_at_ = steady_now();
+  const TimePoint end = steady_now() + patience;
+  auto answer =
+      co_await gate.wait_while(&question.demand, std::chrono::steady_clock::now() + patience);
+  if (answer.error() == MirrorError::timeout) {
+    failed_at_ = steady_now();
+    // The request has ended because the client that began it has left.
+    if (!is_new && steady_now() < end && has_ended(flight->question.demand))
+      co_return co_await ask(std::move(question), end - steady_now());
+  }
   // Another scope's failure says nothing about this caller.
   const bool is_refused = answer && answer->record.status != 200;
   if (is_refused && flight->question.scope != question.scope) {

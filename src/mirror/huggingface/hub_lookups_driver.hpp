@@ -32,6 +32,7 @@ struct HubQuestion {
   Duration valid_for{};                                    ///< of an answer about content
   Duration wait_max = content::SharedLookups::usual_wait;  ///< for another node's answer
   Duration pause_max = Duration::max();                    ///< see HubCaller
+  Demand demand;                                           ///< likewise
   /// The name does not hold the scope, so only a 200 is shared.
   bool is_for_all_scopes = false;
   /// Asks the Hub whatever the cluster knows.

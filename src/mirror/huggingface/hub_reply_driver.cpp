@@ -25,6 +25,7 @@ HubReply::HubReply(HubClient& hub, const HubHandlerConfig& config, HttpExchange&
       route_(std::move(route)) {
   set_caller(std::string(exchange.request().header("Authorization")));
   caller_.pause_max = hub_pause_wait_max;
+  caller_.demand = exchange.demand();
 }
 
 void HubReply::set_caller(std::string authorization) {

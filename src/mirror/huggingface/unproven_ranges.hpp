@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace waggle::mirror {
 
@@ -25,6 +26,7 @@ class UnprovenRanges {
   static constexpr Duration quiet_time = std::chrono::seconds(2);
   static constexpr std::size_t files_max = 1024;
   static constexpr std::size_t downloads_max = 64;
+  static constexpr std::size_t completed_max = 64;
 
   /// Call it before the first byte of a response leaves unproven.
   /// @param range  nullopt for the whole file
@@ -43,6 +45,8 @@ class UnprovenRanges {
     if (found == files_.end()) return;
     found->second.read_at = found->second.active_at = now;
     if (range && range->first == 0) found->second.may_lack_start = is_cut;
+    if (range && !is_cut && found->second.completed.size() < completed_max)
+      found->second.completed.emplace(range->first, range->last);
   }
 
   /// For a range of a tainted file. A true result counts the range as served. @pre has(now, key)
@@ -56,7 +60,9 @@ class UnprovenRanges {
     if (next != file.next_offsets.end()) {
       file.next_offsets.erase(next);
     } else if (range.first > 0 || file.may_lack_start) {
-      if (is_harmless || file.whole_count > 0) return true;
+      // No download asks again for a range that it has.
+      const bool is_repeat = file.completed.contains({range.first, range.last}) && !reaches_end;
+      if (is_harmless || is_repeat || file.whole_count > 0) return true;
       file.active_at = now;
       return false;
     }
@@ -107,6 +113,7 @@ class UnprovenRanges {
     bool may_lack_start = false;  ///< an earlier download may still ask for the first byte
     unsigned whole_count = 0;
     std::multiset<std::uint64_t> next_offsets;  ///< of the downloads that have begun again
+    std::set<std::pair<std::uint64_t, std::uint64_t>> completed;  ///< first and last bytes
   };
   std::map<std::string, File> files_;
 };

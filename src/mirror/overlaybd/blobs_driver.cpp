@@ -133,6 +133,7 @@ class OverlaybdAnswer final : private BlobAnswer {
         upstream_, blob_.url, std::string(request.header("Authorization")),
         content::Protocol::overlaybd, config_.signature_parameters, config_.access != nullptr));
     ReadIntent intent;
+    intent.demand = exchange_.demand();
     if (!request.is_head()) intent.range = spec.value_or(RangeSpec{});
     Resolution resolution = co_await versions.resolve(source, intent);
     // The client may know a newer version than this node.

@@ -112,6 +112,17 @@ bool is_content_hash(std::string_view etag) {
          (rest.empty() || parse_decimal(rest, part_count));
 }
 
+/// True if the value looks like a random id or a time, and not like `rotate,90` or `thumbnail`.
+bool is_request_id(std::string_view parameter) {
+  constexpr std::size_t id_length_min = 8;
+  constexpr std::size_t word_length_max = 15;
+  take_until(parameter, '=');
+  const std::string value = percent_decoded(parameter);
+  return value.size() >= id_length_min && value.find(',') == std::string::npos &&
+         (value.size() > word_length_max ||
+          std::ranges::any_of(value, [](char c) { return c >= '0' && c <= '9'; }));
+}
+
 }  // namespace
 
 std::string url_identity(std::string_view url, SignatureParameters configured) {
@@ -142,9 +153,14 @@ std::string url_identity(std::string_view url, SignatureParameters configured) {
 std::string response_identity(std::string_view url, std::string_view etag,
                               SignatureParameters configured) {
   std::string identity = url_identity(url, configured);
-  if (identity != url && is_content_hash(etag))
-    identity.resize(std::min(identity.find('?'), identity.size()));
-  return identity;
+  if (identity == url || !is_content_hash(etag)) return identity;
+  std::string shared = identity.substr(0, identity.find('?'));
+  char separator = '?';
+  for (const std::string_view parameter : parameters_in(identity)) {
+    if (!is_request_id(parameter))
+      shared.append(1, std::exchange(separator, '&')).append(parameter);
+  }
+  return shared;
 }
 
 std::vector<std::string> parameter_names(std::string_view url) {

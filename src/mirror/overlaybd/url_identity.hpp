@@ -15,8 +15,8 @@ using SignatureParameters = std::span<const std::string>;
 /// The URL without the parameters of the known signing schemes, and without the configured ones.
 [[nodiscard]] std::string url_identity(std::string_view url, SignatureParameters configured = {});
 /// The same for a response with this ETag. A signed URL may have further parameters for each
-/// request, such as a trace id. If the ETag is a hash, it and the size tell what the query has
-/// selected, so the whole query is left out.
+/// request, such as a trace id. They are left out if the ETag is a hash. Other parameters stay,
+/// because a server may give a transformed file the ETag of its original.
 [[nodiscard]] std::string response_identity(std::string_view url, std::string_view etag,
                                             SignatureParameters configured = {});
 /// The names of the URL's parameters, for messages. One without a value may be a secret, and is

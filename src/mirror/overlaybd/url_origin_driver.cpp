@@ -85,12 +85,13 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<RangeSpec>& range,
-                                                   const WantedVersion&) {
+                                                   const WantedVersion& wanted) {
     UpstreamTarget target;
     target.url = url;
     target.authorization = authorization;
     target.range = range;
     target.is_patient = true;
+    target.demand = wanted.demand;
     return upstream.get(std::move(target));
   };
   return source;

@@ -76,7 +76,7 @@ OpenObject open_resolved(SharedObjects& shared, std::shared_ptr<const ObjectSour
 asio::awaitable<Resolution> ask_again(SharedObjects* shared,
                                       std::shared_ptr<const ObjectSource> source,
                                       Resolution cached) {
-  const ReadIntent intent{std::nullopt, false, true};
+  const ReadIntent intent{std::nullopt, false, true, true};
   Resolution asked = co_await shared->versions().resolve(std::move(source), intent);
   if (!asked.known && asked.is_server_failing()) co_return cached;
   if (asked.known && cached.known && asked.known->tag == cached.known->tag)
@@ -192,7 +192,8 @@ struct ObjectPart {
 /// nullopt unless the store tells where the part lies.
 asio::awaitable<std::optional<ObjectPart>> ask_for_part(Call* call, BackingStore* store) {
   const auto request = store->request("HEAD", call->request.name.key, call->request.query,
-                                      headers_for_store(call->exchange->request().headers));
+                                      headers_for_store(call->exchange->request().headers),
+                                      call->exchange->demand());
   const auto head = co_await request->start();
   if (!head || head->status != 206) co_return std::nullopt;
   const auto place = parse_content_range(head->header("Content-Range"));
@@ -354,6 +355,7 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
     if (!part) co_return Bypass{"the store does not tell where the part lies"};
   }
   ReadIntent intent{std::nullopt, !spec && !part && wants_checksums(request)};
+  intent.demand = call->exchange->demand();
   if (!request.is_head() && !part && request.header("If-None-Match").empty())
     intent.range = spec.value_or(RangeSpec{});
   const auto source =

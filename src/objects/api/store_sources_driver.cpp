@@ -44,7 +44,8 @@ std::unique_ptr<UpstreamRequest> object_request(BackingStore& store, const Store
   Fields query;
   const std::string& id = target.version_id.empty() ? wanted.id : target.version_id;
   if (!id.empty()) query.emplace_back("versionId", id);
-  return store.request(range ? "GET" : "HEAD", target.key, std::move(query), std::move(headers));
+  return store.request(range ? "GET" : "HEAD", target.key, std::move(query), std::move(headers),
+                       wanted.demand);
 }
 
 }  // namespace

@@ -67,6 +67,7 @@ class AzureRead {
     request.key = asked_.key;
     request.silence_max = asked_.silence_max;
     request.is_patient = asked_.is_patient;
+    request.demand = asked_.demand;
     request.caller = asked_.caller;
     request.retries_max = asked_.retries_max;
     if (const auto version = parameter_of(asked_.query, "versionId"); version && version != "null")

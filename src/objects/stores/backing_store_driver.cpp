@@ -284,7 +284,8 @@ class SigningStore final : public BackingStore {
   void reread_credentials() override { client_->reread_credentials(); }
 
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,
-                                                         Fields query, Fields headers) override {
+                                                         Fields query, Fields headers,
+                                                         Demand demand) override {
     StoreRequest request;
     request.method = std::move(method);
     request.key = std::move(key);
@@ -292,6 +293,7 @@ class SigningStore final : public BackingStore {
     request.headers = std::move(headers);
     request.wants_stored_bytes = true;
     request.is_patient = request.method == "GET" || request.method == "HEAD";
+    request.demand = std::move(demand);
     return client_->request(std::move(request));
   }
 

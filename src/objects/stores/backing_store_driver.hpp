@@ -53,9 +53,10 @@ class BackingStore {
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first
   /// response whatever its status, with UpstreamHead::headers. It repeats the request by itself for
   /// expired credentials, a wrong region or a skewed clock. See StoreRequest::wants_stored_bytes.
+  /// @param demand  see UpstreamTarget
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> request(std::string method,
                                                                  std::string key, Fields query,
-                                                                 Fields headers) = 0;
+                                                                 Fields headers, Demand demand) = 0;
   /// The same for a GET of the object's first byte that is signed with a caller's credentials, or
   /// with none. A HEAD would not prove the right to read: it needs no `kms:Decrypt`.
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> read_as(Credentials caller,

@@ -394,6 +394,7 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
   target.is_raw = target.ignores_pauses = true;
   target.silence_max = request.silence_max;
   target.is_patient = request.is_patient;
+  target.demand = request.demand;
   target.body = request.body;
   if (UploadSource* const source = request.source) {
     target.body_size = source->size();

@@ -47,6 +47,7 @@ struct StoreRequest {
   UploadSource* source = nullptr;  ///< in place of `body`; must outlive start()
   Duration silence_max{};          ///< see UpstreamTarget
   bool is_patient = false;         ///< likewise
+  Demand demand{};                 ///< likewise
   /// In place of the node's credentials. Without an access key the request is not signed.
   std::optional<Credentials> caller{};
   unsigned retries_max = 0;  ///< after throttling or a server error; only for reads

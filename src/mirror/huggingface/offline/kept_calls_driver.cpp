@@ -1,6 +1,7 @@
 // A name leads to the answer's small blob. One without a size records a refusal.
 #include "mirror/huggingface/offline/kept_calls_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 
 #include <algorithm>
@@ -24,6 +25,12 @@ boost::asio::awaitable<void> KeptCalls::keep(std::string target, HubCaller calle
                                              std::string json) {
   const auto text = std::make_shared<const std::string>(std::move(json));
   const content::NamedBlob blob{sha256_of(as_bytes(*text)), text->size(), ""};
+  // A time, so that a generation which has been dropped from the names never returns.
+  content::NamedBlob generation = generation_of(caller);
+  if (!caller.authorization.empty()) {
+    if (generation.size == 0) generation.size = unix_now_ms();
+    shared_.keep(generation_name(caller), generation, content::SharedLookups::Reach::cluster);
+  }
   shared_.keep(name_of(target, caller), blob, content::SharedLookups::Reach::cluster);
   co_await store_small_blob(&store_, std::move(owner), text, blob.digest);
 }
@@ -31,6 +38,11 @@ boost::asio::awaitable<void> KeptCalls::keep(std::string target, HubCaller calle
 void KeptCalls::forget(const std::string& target, const HubCaller& caller) {
   if (find(target, caller))
     shared_.confirm(name_of(target, caller), {}, content::SharedLookups::Reach::cluster);
+}
+
+void KeptCalls::forget_all(const HubCaller& caller) {
+  if (generation_of(caller).size > 0)
+    shared_.confirm(generation_name(caller), {}, content::SharedLookups::Reach::cluster);
 }
 
 std::optional<content::NamedBlob> KeptCalls::find(const std::string& target,

@@ -31,13 +31,23 @@ class KeptCalls {
                                     std::string json);
   /// The Hub has refused the call.
   void forget(const std::string& target, const HubCaller& caller);
+  /// The Hub does not know the caller's token.
+  void forget_all(const HubCaller& caller);
   /// Does no I/O.
   [[nodiscard]] std::optional<content::NamedBlob> find(const std::string& target,
                                                        const HubCaller& caller) const;
 
  private:
+  /// Its size is a part of the names of a token's answers; 0 once they are withdrawn.
+  [[nodiscard]] std::string generation_name(const HubCaller& caller) const {
+    return "hf-calls:" + caller.scope() + " " + hub_url_;
+  }
+  [[nodiscard]] content::NamedBlob generation_of(const HubCaller& caller) const {
+    return shared_.last(generation_name(caller)).value_or(content::NamedBlob());
+  }
   [[nodiscard]] std::string name_of(const std::string& target, const HubCaller& caller) const {
-    return "hf-call:" + caller.scope() + " " + hub_url_ + target;
+    return "hf-call:" + caller.scope() + " " + std::to_string(generation_of(caller).size) + " " +
+           hub_url_ + target;
   }
 
   std::string hub_url_;

@@ -5,6 +5,7 @@
 #include "content/segments/object_version.hpp"
 #include "http/client/forwarding_request_driver.hpp"
 #include "http/error.hpp"
+#include "http/watchdog_driver.hpp"
 
 #include <optional>
 #include <utility>
@@ -13,6 +14,8 @@ namespace waggle::node {
 
 /// With more in its socket, a response waits for this node or its peers, and not for the origin.
 constexpr std::uint64_t backlog_bytes_min = 128 * limits::KiB;
+
+constexpr Duration silent_permit_time = std::chrono::seconds(10);
 
 class SegmentControl::Request final : public mirror::ForwardingRequest {
  public:
@@ -30,7 +33,12 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
       shared_->requests[*id_] = this;
     });
     if (is_waiting_) co_await turn_.async_wait(no_throw);
+    // A request that hangs must not keep others from the origin.
+    mirror::Watchdog silence(turn_.get_executor(),
+                             [this] { end({transfer::FetchEnd::Kind::failed, {}}); });
+    silence.arm(silent_permit_time);
     auto head = co_await inner_->start();
+    silence.disarm();
     const bool is_throttled = head && (head->status == 429 || head->status == 503);
     if (is_throttled) end({transfer::FetchEnd::Kind::throttled, head->retry_after, !head->paused});
     if (mirror::error_of(head)) end({transfer::FetchEnd::Kind::failed, {}});

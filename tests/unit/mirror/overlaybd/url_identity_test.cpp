@@ -50,14 +50,16 @@ TEST_SUITE("mirror/url_identity") {
     CHECK(url_identity("https://h:8443/k?mac=3", settings) == "https://h:8443/k");
   }
 
-  TEST_CASE("a hash as the ETag stands for the whole query of a signed URL") {
-    const std::string url = "https://h/k?X-Amz-Signature=1&trace=7";
+  TEST_CASE("with a hash as the ETag, the request ids of a signed URL do not count") {
+    const std::string url = "https://h/k?X-Amz-Signature=1&trace=7f3a9c01";
     const std::string md5 = "9e107d9d372bb6826bd81d3542a419d6";
     CHECK(response_identity(url, '"' + md5 + '"') == "https://h/k");
     CHECK(response_identity(url, '"' + md5 + "-12\"") == "https://h/k");
     for (const std::string& etag : {std::string("\"5f3a-1c00\""), "W/\"" + md5 + '"',
                                     '"' + std::string(32, '0') + '"', std::string()})
-      CHECK(response_identity(url, etag) == "https://h/k?trace=7");
+      CHECK(response_identity(url, etag) == "https://h/k?trace=7f3a9c01");
+    for (const std::string kept : {"x-oss-process=image%2Frotate%2C90", "w=100", "as=thumbnail"})
+      CHECK(response_identity(url + "&" + kept, '"' + md5 + '"') == "https://h/k?" + kept);
     CHECK(response_identity("https://h/k?id=7", '"' + md5 + '"') == "https://h/k?id=7");
   }
 }
