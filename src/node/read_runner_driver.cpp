@@ -355,7 +355,8 @@ ReadRunner::Reader ReadRunner::from_swarm(const content::BlobRef& blob, const Ra
                                                              : cache::CopyKind::ordinary);
   if (!gossip.content_size(blob.digest) && gossip.live().size() <= ahead_members_max)
     blob.origin->connect_ahead();
-  const bool is_suspect = vet_partial(blob, origin_id);
+  replace_unproven(blob, origin_id);
+  const bool is_suspect = parts_.layers && parts_.layers->has_suspect_chunks(blob, origin_id);
   const auto swarm = parts_.join(blob, origin_id);
   if (!swarm) return nullptr;
   // If the size is known and the cache has no room, the swarm fails before it has a reader.
@@ -370,23 +371,17 @@ ReadRunner::Reader ReadRunner::from_swarm(const content::BlobRef& blob, const Ra
   return std::make_unique<SwarmReader>(parts_.readers, *swarm, blob, range, std::move(trickle));
 }
 
-bool ReadRunner::vet_partial(const content::BlobRef& blob, const std::string& origin_id) {
-  if (!blob.origin->is_server()) return false;
+void ReadRunner::replace_unproven(const content::BlobRef& blob, const std::string& origin_id) {
+  if (!blob.origin->is_server()) return;
   Inventory& inventory = deps_.distributor.inventory();
   const auto has_partial = [&] {
     return inventory.catalog().find_partial(blob.digest, origin_id) != nullptr;
   };
-  const bool has_holder = deps_.distributor.is_in_cluster(blob.digest);
+  const bool has_holder = deps_.distributor.is_available(blob.digest);
   if (has_partial() && !inventory.size_here(blob.digest) &&
       partials_.should_replace(blob.digest, blob.policy.kind, has_holder))
     static_cast<void>(inventory.remove(deps_.now(), blob.digest));  // unless its swarm is open
-  if (!has_partial()) {
-    partials_.note_begun(blob.digest, has_holder);
-  } else if (partials_.should_replace(blob.digest, blob.policy.kind, true) &&
-             parts_.store.is_tainted(blob)) {
-    return true;
-  }
-  return parts_.layers && parts_.layers->has_suspect_chunks(blob, origin_id);
+  if (!has_partial()) partials_.note_begun(blob.digest, has_holder);
 }
 
 ReadRunner::Reader ReadRunner::from_origin(const Read& read, Reader beside) {

@@ -91,8 +91,8 @@ class ReadRunner {
   [[nodiscard]] Reader from_records(const Read& read);
   [[nodiscard]] Reader from_swarm(const content::BlobRef& blob, const Range& range,
                                   const std::string& origin_id);
-  /// Removes a partial file that should be replaced. True if the one that stays may be wrong.
-  bool vet_partial(const content::BlobRef& blob, const std::string& origin_id);
+  /// Removes the blob's partial file if UnprovenPartials says so.
+  void replace_unproven(const content::BlobRef& blob, const std::string& origin_id);
   /// @param beside  see OriginReader
   [[nodiscard]] Reader from_origin(const Read& read, Reader beside);
   [[nodiscard]] Reader join_stream(const Read& read, std::uint64_t size);

@@ -414,6 +414,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     if (!caller.keeps_public_access) co_return own;
     question.is_forced = false;
   }
+  // The token's other answers are no fallback either, but they do not end the refusal.
+  if (caller.is_clients && route.kind != HubRoute::Kind::file &&
+      !caller.keeps_public_access && listings_.is_refused(route, caller.scope()))
+    question.is_forced = true;
   const auto exact = question.is_forced ? std::nullopt : kept(question.name);
   if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients &&
       !is_doubted(route)) {

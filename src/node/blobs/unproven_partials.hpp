@@ -24,10 +24,8 @@ class UnprovenPartials {
   /// For a read that would open a partial file again. Other kinds of read go on to the proof.
   [[nodiscard]] bool should_replace(const Digest& blob, content::ReadKind kind,
                                     bool has_holder) const {
-    return has_holder && never_completes(kind) && !from_holders_.contains(blob);
-  }
-  [[nodiscard]] static bool never_completes(content::ReadKind kind) {
-    return content::is_lazy(kind) && !content::is_for_container(kind);
+    return has_holder && content::is_lazy(kind) && !content::is_for_container(kind) &&
+           !from_holders_.contains(blob);
   }
 
  private:

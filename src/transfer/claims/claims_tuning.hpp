@@ -87,6 +87,8 @@ struct ClaimExpiryTuning {
   /// A claim that grows by less than `growth_bytes_min` in this time has stalled. The minimum keeps
   /// a trickle from holding an extent.
   Duration stall_timeout = std::chrono::seconds(5);
+  /// For a claim's first bytes, once a takeover has stalled too: the origin is late for every node.
+  Duration late_origin_timeout = std::chrono::seconds(45);
   std::uint64_t growth_bytes_min = limits::block_bytes;
   /// The lifetime of a claim on one extent, however it grows. If upstream is slow for all nodes it
   /// is extended to twice the time at the fair rate, up to `slow_lifetime_max`.

@@ -127,7 +127,10 @@ void ExtentClaims::postpone_expiry(TimePoint until) {
 
 TimePoint ExtentClaims::end_of(const Claim& claim) const {
   if (claim.is_queued) return claim.expires;  // no bytes are expected yet
-  const TimePoint end = std::min(claim.expires, claim.grew_at + tuning_.stall_timeout);
+  const bool awaits_origin = is_origin_late_ && claim.bytes == claim.inherited_bytes;
+  const TimePoint end = std::min(
+      claim.expires,
+      claim.grew_at + (awaits_origin ? tuning_.late_origin_timeout : tuning_.stall_timeout));
   return is_split() ? std::min(end, claim.since + claim.lifetime) : end;
 }
 
@@ -139,12 +142,17 @@ std::vector<NodeId> ExtentClaims::expire(TimePoint now, double fair_rate) {
     claim.lifetime = std::max(claim.lifetime, from_seconds(allowed));
   }
   std::vector<NodeId> losers;
+  bool has_takeover_stalled = false;
   std::erase_if(claims_, [&](const auto& entry) {
-    if (end_of(entry.second) > now) return false;
+    const Claim& claim = entry.second;
+    if (end_of(claim) > now) return false;
+    has_takeover_stalled = has_takeover_stalled || (claim.attempt > 1 && claim.expires > now &&
+                                                    claim.bytes == claim.inherited_bytes);
     interrupted_.insert(entry.first);
-    losers.push_back(entry.second.node);
+    losers.push_back(claim.node);
     return true;
   });
+  is_origin_late_ = is_origin_late_ || has_takeover_stalled;
   start_queued(now);
   std::erase_if(refused_until_, [&](const auto& entry) { return entry.second <= now; });
   return losers;

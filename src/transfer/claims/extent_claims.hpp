@@ -117,6 +117,7 @@ class ExtentClaims {
   const ClaimExpiryTuning& tuning_;
   std::optional<std::uint64_t> size_;
   bool whole_stream_ = false;
+  bool is_origin_late_ = false;
   std::map<ExtentIndex, Claim> claims_;
   std::set<ExtentIndex> interrupted_;
   std::map<ExtentIndex, TimePoint> refused_until_;

@@ -374,7 +374,8 @@ void Swarm::handle_timeout(TimePoint now) {
   }
   if (is_due(abandoned_at_)) {
     abandoned_at_.reset();
-    if (state_.readers.empty() && state_.candidates.all().empty())
+    // A segment's peers may have lost their readers too. One that has not takes the claim over.
+    if (state_.readers.empty() && (blob().is_provisional() || state_.candidates.all().empty()))
       state_.fetches.cancel_all_at_chunk();
   }
   if (is_due(close_at_) && state_.readers.empty()) {

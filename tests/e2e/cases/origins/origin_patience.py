@@ -1,6 +1,7 @@
 """While a client without a fallback still waits, the node waits too. It stops its work when the client has gone."""
 
 import contextlib
+import hashlib
 import os
 import re
 import socket
@@ -145,3 +146,90 @@ for provider, scheme, status in (("gcs", "gs", 503), ("azure", "az", 410)):
         run(node, "get", f"{scheme}://{BACKED}/key", "-o", f"{node.home}/got")
         with open(f"{node.home}/got", "rb") as file:
             expect(file.read() == content, "wrong bytes")
+
+
+def hang(server, is_affected=lambda _: True):
+    server.filters.insert(0, lambda request, proceed: (is_affected(request) and server.stopped.wait(), proceed(request))[1])
+
+
+@case("a silent store is not waited for if stale_if_error allows the cached object")
+def _(context):
+    config = merged(IMPATIENT, {"objects": {"buckets": {BACKED: {"revalidate": "1ms", "stale_if_error": "24h"}}}})
+    config["upstream"]["idle_timeout"] = "4s"  # a patient request would outlast the client's 90 s
+    origin, node = start(context, "s3", Troubles(), (MIB,), config)
+    expect_download(context, origin, node, Download("boto3", is_by_file=True))
+    hang(origin.server)
+    expect_download(context, origin, node, Download("boto3", is_by_file=True))
+
+
+for protocol, client in (("s3", "boto3"), ("hub", "hub-http")):
+    @case(f"a request whose {client} client has left a silent origin does not keep the daemon from stopping")
+    def _(context, protocol=protocol, client=client):
+        origin, node = start(context, protocol, Troubles(late=Late("head", 400, False)), (MIB,))
+        waiting = Client(context.scratch, origin, node, Download(client), is_patient=True)
+        wait_for(lambda: any(entry.step == "head" for entry in origin.log), 60, "the origin is asked")
+        waiting.cancel()
+        expect_equal(node.terminate(60), 0, "the exit code")
+
+
+@case("a pull waits for a token server that answers after idle_timeout")
+def _(context):
+    origin = new_origin(context.scratch, "registry", Content(1, (MIB,)), True)
+    [node] = context.cluster(origin.server, 1, merged(origin.config(), IMPATIENT)).nodes
+    origin.server.filters.insert(0, lambda request, proceed: time.sleep(LATE_SECONDS * (request.path == "/token")) or proceed(request))
+    expect_download(context, origin, node, Download("skopeo"))
+
+
+@case("after the Hub has refused a token, an outage gives it none of its kept answers")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/private", model_files(), private=True, readers={"hf_a"})
+    overview = "/api/organizations/org/overview"
+    hub.filters.append(lambda request, proceed: Response(200, {"Content-Type": "application/json"}, b'{"name": "org"}')
+                       if request.path == overview else proceed(request))
+    [node] = context.cluster(hub, 1, hub.config(revalidate="1ms")).nodes
+    paths = (overview, f"/api/models/org/private/tree/{repo.resolve()}", "/org/private/resolve/main/config.json")
+
+    def statuses():
+        return [http_get(node.huggingface + path, {"Authorization": "Bearer hf_a"}).status for path in paths]
+
+    expect_equal(statuses(), [200] * 3, "with the Hub")
+    hub.stop()
+    wait_for(lambda: statuses() == [200] * 3, 30, "the answers are kept")
+    hub.start()
+    repo.readers = set()
+    wait_for(lambda: http_get(node.huggingface + paths[-1], {"Authorization": "Bearer hf_a"}).status == 401, 30, "the refusal")
+    hub.stop()
+    expect(200 not in (after := statuses()), f"statuses after the refusal: {after}")
+
+
+@case("a wrong byte in a short range on /v2 is replaced from a node that has proven the layer")
+def _(context):
+    origin = new_origin(context.scratch, "registry", Content(1, (30 * MIB,)))
+    reader, puller = context.cluster(origin.server, 2, origin.config()).nodes
+    layer, at = origin.content.files[MAIN][FIRST_FILE], 17 * MIB
+    url = f"{reader.mirror}/v2/team/app/blobs/sha256:{hashlib.sha256(layer).hexdigest()}"
+
+    def is_right():
+        return http_get(url, {"Range": f"bytes={at}-{at + 4095}"}).body == layer[at:at + 4096]
+
+    origin.begin(Troubles(wrong_at=at + 5))
+    expect(not is_right(), "the origin sent no wrong byte")
+    reader.stop()
+    expect_download(context, origin, puller, Download("skopeo"))
+    reader.start().ready()
+    wait_for(lambda: reader.alive_members() == 2, 30, "the reader is back")
+    wait_for(lambda: puller.name in socket_api(reader, "blobs/" + url.rpartition("/")[2]).get("holders", ()), 30, "the holder is known")
+    expect(is_right(), "the wrong byte is still served")
+
+
+@case("two nodes do not take a late store's claims from each other for ever")
+def _(context):
+    origin = new_origin(context.scratch, "s3", Content(1, (9 * MIB,)))
+    nodes = context.cluster(origin.server, 2, origin.config()).nodes
+    origin.begin(Troubles(late=Late("storage", 25, False)))
+    clients = [Client(context.scratch, origin, node, Download("boto3"), is_patient=True) for node in nodes]
+    for client in clients:
+        client.process.wait(150)
+        expect_equal(client.failure(), "", "the client's failure")
+    expect_at_most(origin.sent[MAIN, FIRST_FILE], 2.5 * 9 * MIB, "bytes from the origin")
