@@ -415,8 +415,8 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     question.is_forced = false;
   }
   // The token's other answers are no fallback either, but they do not end the refusal.
-  if (caller.is_clients && route.kind != HubRoute::Kind::file &&
-      !caller.keeps_public_access && listings_.is_refused(route, caller.scope()))
+  if (caller.is_clients && route.kind != HubRoute::Kind::file && !caller.keeps_public_access &&
+      listings_.is_refused(route, caller.scope()))
     question.is_forced = true;
   const auto exact = question.is_forced ? std::nullopt : kept(question.name);
   if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients &&

@@ -8,6 +8,7 @@ import socket
 import time
 import urllib.parse
 
+from harness.access.tenants import socket_api
 from harness.clients.basic import http_get
 from harness.clients.connections import need_descriptors
 from harness.clients.hub_clients import HubClient, file_url, model_files, snapshot_call
@@ -148,8 +149,8 @@ for provider, scheme, status in (("gcs", "gs", 503), ("azure", "az", 410)):
             expect(file.read() == content, "wrong bytes")
 
 
-def hang(server, is_affected=lambda _: True):
-    server.filters.insert(0, lambda request, proceed: (is_affected(request) and server.stopped.wait(), proceed(request))[1])
+def hang(server):
+    server.filters.insert(0, lambda *_: server.stopped.wait())
 
 
 @case("a silent store is not waited for if stale_if_error allows the cached object")
@@ -217,7 +218,8 @@ def _(context):
     expect(not is_right(), "the origin sent no wrong byte")
     reader.stop()
     expect_download(context, origin, puller, Download("skopeo"))
-    reader.start().ready()
+    reader.start()
+    wait_for(reader.ready, 30, "the reader is ready")
     wait_for(lambda: reader.alive_members() == 2, 30, "the reader is back")
     wait_for(lambda: puller.name in socket_api(reader, "blobs/" + url.rpartition("/")[2]).get("holders", ()), 30, "the holder is known")
     expect(is_right(), "the wrong byte is still served")
