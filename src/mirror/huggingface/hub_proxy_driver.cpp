@@ -134,7 +134,7 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
     if (!bytes.empty() && !(co_await exchange->write(bytes))) break;
     const auto count = co_await request->read_some(piece);
     if (!count) exchange->cut();
-    if (count && *count == 0 && is_copied) options.on_document(*answer, std::move(copy));
+    if (count && *count == 0 && is_copied) options.on_document(*answer, std::exchange(copy, {}));
     if (!count || *count == 0) break;
     bytes = ByteView(piece).first(*count);
   }

@@ -1,3 +1,4 @@
+// Retries: how long each kind of setback is waited out.
 #include "base/retries.hpp"
 
 #include <doctest/doctest.h>

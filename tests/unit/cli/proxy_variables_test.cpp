@@ -1,3 +1,4 @@
+// Which forms of no_proxy keep hf_xet from a proxy.
 #include "cli/proxy_variables.hpp"
 
 #include <doctest/doctest.h>

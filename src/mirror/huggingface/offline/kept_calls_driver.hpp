@@ -2,6 +2,7 @@
 // change with its releases, so there is no list of them. Design: docs/design/huggingface.md.
 #pragma once
 
+#include "base/limits.hpp"
 #include "content/shared_lookups.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "mirror/huggingface/hub_endpoint_driver.hpp"

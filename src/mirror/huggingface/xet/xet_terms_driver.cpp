@@ -78,7 +78,7 @@ void XetTerms::prepare(const XetGrant& grant, const content::BlobRef& blob) {
 std::string XetTerms::salt_of(const XetGrant& grant) {
   const std::string file = xet_file_key(grant);
   // A file without a sha256 has no entity tag.
-  const std::string key = file + grant.file.xet_id.value_or("");
+  std::string key = file + grant.file.xet_id.value_or("");
   if (!grant.file.digest || early_.may_be_early(file, grant.issued_ms)) {
     if (salts_.size() >= EarlyTerms::files_max && !salts_.contains(file)) salts_.clear();
     salts_.try_emplace(file, grant.issued_ms);

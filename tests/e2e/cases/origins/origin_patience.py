@@ -15,6 +15,7 @@ from harness.clients.hub_clients import HubClient, file_url, model_files, snapsh
 from harness.clients.xet_client import XetSession
 from harness.datasets.cloud_stores import MockGcs
 from harness.mocks.mock_hub import MockHub
+from harness.mocks.mock_hub import Response as HubResponse
 from harness.mocks.mock_registry import Response
 from harness.nodes.cluster import merged
 from harness.operations.commands import run
@@ -177,7 +178,8 @@ for protocol, client in (("s3", "boto3"), ("hub", "hub-http")):
 def _(context):
     origin = new_origin(context.scratch, "registry", Content(1, (MIB,)), True)
     [node] = context.cluster(origin.server, 1, merged(origin.config(), IMPATIENT)).nodes
-    origin.server.filters.insert(0, lambda request, proceed: time.sleep(LATE_SECONDS * (request.path == "/token")) or proceed(request))
+    origin.server.filters.insert(0, lambda request, proceed:
+                                 time.sleep(LATE_SECONDS * (request.path == "/token")) or proceed(request))
     expect_download(context, origin, node, Download("skopeo"))
 
 
@@ -186,7 +188,7 @@ def _(context):
     hub = MockHub(context.scratch)
     repo = hub.add("org/private", model_files(), private=True, readers={"hf_a"})
     overview = "/api/organizations/org/overview"
-    hub.filters.append(lambda request, proceed: Response(200, {"Content-Type": "application/json"}, b'{"name": "org"}')
+    hub.filters.append(lambda request, proceed: HubResponse(200, {"Content-Type": "application/json"}, b'{"name": "org"}')
                        if request.path == overview else proceed(request))
     [node] = context.cluster(hub, 1, hub.config(revalidate="1ms")).nodes
     paths = (overview, f"/api/models/org/private/tree/{repo.resolve()}", "/org/private/resolve/main/config.json")
@@ -221,7 +223,8 @@ def _(context):
     reader.start()
     wait_for(reader.ready, 30, "the reader is ready")
     wait_for(lambda: reader.alive_members() == 2, 30, "the reader is back")
-    wait_for(lambda: puller.name in socket_api(reader, "blobs/" + url.rpartition("/")[2]).get("holders", ()), 30, "the holder is known")
+    digest = url.rpartition("/")[2]
+    wait_for(lambda: puller.name in socket_api(reader, f"blobs/{digest}").get("holders", ()), 30, "the holder is known")
     expect(is_right(), "the wrong byte is still served")
 
 

@@ -1,3 +1,4 @@
+// SlowServers: when a request is raced, and when a slow body is accepted.
 #include "http/client/slow_servers.hpp"
 
 #include <doctest/doctest.h>

@@ -1,3 +1,4 @@
+// UnprovenRanges: which ranges of a wrong file may still be served.
 #include "mirror/huggingface/unproven_ranges.hpp"
 
 #include <doctest/doctest.h>

@@ -1,3 +1,4 @@
+// The read planner: examples, and its rules for every combination of request and facts.
 #include "node/blobs/read_planner.hpp"
 
 #include <doctest/doctest.h>

@@ -179,7 +179,7 @@ class PromiseHistory {
 
   /// Checks what the name means on a node. @param is_informed  it can know of all commands
   std::optional<node::test::Resolved> resolve(std::size_t at, bool is_informed) {
-    const auto resolved = names_.resolve(at, promised_name);
+    auto resolved = names_.resolve(at, promised_name);
     note(at, "read", resolved ? resolved->version.version : "");
     const Promised* found = resolved ? find(resolved->version.version) : nullptr;
     if (found != nullptr) REQUIRE(names_.files_of(resolved->version) == found->files);
