@@ -29,8 +29,9 @@ class CheckedChunks {
  public:
   /// Disks rot slowly, and a check costs a pass over the chunk.
   static constexpr Duration trusted_for = std::chrono::minutes(10);
-  static constexpr std::size_t blobs_max =
-      4'096;  ///< beyond, the one checked longest ago is forgotten
+  /// Beyond, the one checked longest ago is forgotten. A mount asks for all files of a model in
+  /// turn.
+  static constexpr std::size_t blobs_max = 32'768;
 
   /// @param chunk_count  of the blob
   void checked(TimePoint now, const Digest& digest, const FileStamp& stamp,

@@ -14,7 +14,7 @@ const Digest blob = sha256_of(Bytes(1));
 constexpr FileStamp written{100, 3'000'000};
 constexpr TimePoint start{1h};
 
-Digest digest_of(std::size_t number) { return sha256_of(Bytes(number)); }
+Digest digest_of(std::size_t number) { return sha256_of(as_bytes(std::to_string(number))); }
 
 }  // namespace
 
