@@ -532,7 +532,8 @@ class OciHandler::Answer final : private OciResponse {
     if (may_have_own_quota()) return send_challenge(challenge(), text);
     const auto server =
         upstream != nullptr ? upstream->origin_of(route().registry) : MirrorError::not_found;
-    const Duration left = server ? upstream->retry_after_left(*server) : Duration();
+    const Duration left =
+        client().rate_limit_pause(server ? upstream->retry_after_left(*server) : Duration());
     const bool is_download = route().digest && !exchange_.request().is_head();
     const unsigned status = is_list() ? 429 : client().rate_limit_status(is_download, left);
     note_failure(failure_kind(status), route().registry + " answered 429");

@@ -102,6 +102,12 @@ bool PullClient::is_passed_through(boost::system::error_code error, bool is_by_s
   return fallback_ == Fallback::none || !is_better_off;
 }
 
+// Without a time, podman and its relatives would try for 30 s before they fall back.
+Duration PullClient::rate_limit_pause(Duration left) const {
+  const bool needs_time = kind() == ClientKind::containers_image && fallback_ != Fallback::none;
+  return left == Duration() && needs_time ? std::chrono::seconds(2) : left;
+}
+
 // Runtimes repeat a request after a 429 before they fall back. When a download by digest fails at
 // every host, containerd reports the first host's error, and of a 404 only "not found".
 unsigned PullClient::rate_limit_status(bool is_download_by_digest, Duration pause) const {

@@ -59,7 +59,9 @@ class PullClient {
   [[nodiscard]] bool is_passed_through(boost::system::error_code error, bool is_by_setting) const;
   /// The status for an error that is no answer of the registry.
   [[nodiscard]] unsigned status_of(boost::system::error_code error) const;
-  /// The status for a registry's 429. @param pause  what is left of its Retry-After
+  /// The client's Retry-After for a registry's 429; 0: none. @param left  of the registry's
+  [[nodiscard]] Duration rate_limit_pause(Duration left) const;
+  /// The status for a registry's 429. @param pause  from rate_limit_pause()
   [[nodiscard]] unsigned rate_limit_status(bool is_download_by_digest, Duration pause) const;
 
   /// True if the client takes the mirror for its registry. It then has one login for all

@@ -183,6 +183,14 @@ def _(context):
     expect_download(context, origin, node, Download("skopeo"))
 
 
+@case("skopeo outlasts a 429 that names no time")
+def _(context):
+    origin = new_origin(context.scratch, "registry", Content(1, (MIB,)), True)
+    [node] = context.cluster(origin.server, 1, origin.config()).nodes
+    origin.begin(Troubles(strays=(Stray("api", 429, 0, 3, False),)))
+    expect_download(context, origin, node, Download("skopeo"))
+
+
 @case("after the Hub has refused a token, an outage gives it none of its kept answers")
 def _(context):
     hub = MockHub(context.scratch)
