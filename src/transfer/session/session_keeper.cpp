@@ -25,17 +25,22 @@ void SessionKeeper::add_mesh_sessions(std::span<const NodeId> members,
 }
 
 void SessionKeeper::members_changed(TimePoint now, std::span<const NodeId> members) {
-  if (!mesh(members).empty()) mesh_at_ = earliest(mesh_at_, now + tuning_.mesh_delay);
+  if (!mesh(members).empty()) all_at_ = earliest(all_at_, now + tuning_.mesh_delay);
 }
 
 std::vector<SessionKeeper::MeshLink> SessionKeeper::maintain_mesh(TimePoint now,
                                                                   std::span<const NodeId> members) {
   std::vector<MeshLink> links;
-  if (!mesh_at_ || now < *mesh_at_) return links;
-  mesh_at_ = now + tuning_.mesh_interval;
+  const bool is_for_all = all_at_ && now >= *all_at_;
+  const bool has_turn = turn_at_ && now >= *turn_at_;
+  if (!is_for_all && !has_turn) return links;
+  if (is_for_all) all_at_.reset();
+  if (has_turn || !turn_at_) turn_at_ = now + tuning_.mesh_interval / tuning_.mesh_turns;
+  if (has_turn) ++turn_count_;
   for (const NodeId& member : mesh(members)) {
+    const bool is_due = has_turn && (member.prefix() + turn_count_) % tuning_.mesh_turns == 0;
     const auto session = sessions_.newest(member);
-    if (session || self_ < member) links.push_back({member, session});
+    if ((is_due || is_for_all) && (session || self_ < member)) links.push_back({member, session});
   }
   return links;
 }
@@ -71,7 +76,8 @@ std::optional<SessionId> SessionKeeper::pick_eviction(TimePoint now,
 }
 
 std::optional<TimePoint> SessionKeeper::poll_timeout() const {
-  return sessions_.all().empty() ? mesh_at_ : earliest(mesh_at_, idle_check_at_);
+  const auto mesh_at = earliest(all_at_, turn_at_);
+  return sessions_.all().empty() ? mesh_at : earliest(mesh_at, idle_check_at_);
 }
 
 }  // namespace waggle::transfer

@@ -61,7 +61,9 @@ class SessionKeeper {
   std::size_t mesh_members_;
   const SessionTable& sessions_;
   TimePoint idle_check_at_;
-  std::optional<TimePoint> mesh_at_;
+  std::optional<TimePoint> all_at_;  ///< after a change of members
+  std::optional<TimePoint> turn_at_;
+  std::uint64_t turn_count_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -18,6 +18,8 @@ struct SessionKeeperTuning {
   /// The interval between keepalive messages and redials in the mesh. Linux forgets a connection's
   /// minimum round-trip time after 300 s, and TCP keepalive probes do not renew it.
   Duration mesh_interval = std::chrono::seconds(60);
+  /// The members are served in so many groups during that interval, which avoids a burst.
+  std::uint32_t mesh_turns = 12;
   /// A session that neither a swarm nor the mesh needs is closed after this time without traffic.
   Duration idle_timeout = std::chrono::seconds(30);
   /// The interval between searches for idle sessions, each of which visits every swarm.

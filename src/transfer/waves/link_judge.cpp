@@ -4,6 +4,7 @@
 #include "transfer/swarm/reader_set.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace waggle::transfer {
 namespace {
@@ -16,6 +17,14 @@ constexpr Duration first_test_delay = std::chrono::milliseconds(200);
 constexpr Duration next_test_delay = std::chrono::milliseconds(50);
 constexpr Duration retry_test_delay = std::chrono::seconds(1);
 constexpr Duration recheck_period = std::chrono::seconds(30);
+/// Nodes that start together test in so many groups. More would leave tests for the first download.
+constexpr std::size_t first_test_turns = 8;
+/// A group that states no rates is passed over after this time.
+constexpr Duration turn_time = std::chrono::milliseconds(400);
+/// An idle slow node tests again after one to two times each of these, in case it was only busy.
+constexpr std::array<Duration, 5> retest_delays{std::chrono::seconds(2), std::chrono::seconds(8),
+                                                std::chrono::minutes(2), std::chrono::minutes(10),
+                                                std::chrono::hours(1)};
 
 bool is_notably_faster(std::uint64_t rate, std::uint64_t other) { return rate > other + other / 4; }
 
@@ -30,7 +39,7 @@ void LinkJudge::set_limit(std::uint64_t limit) {
 }
 
 void LinkJudge::fetches_at(TimePoint now, std::uint64_t flow) {
-  if (now < recheck_from_ || deadline() || flow == 0 || !is_clearly_faster(rate(), flow)) return;
+  if (now < recheck_from_ || is_busy() || flow == 0 || !is_clearly_faster(rate(), flow)) return;
   recheck_from_ = now + recheck_period;
   checked_flow_ = flow;
   plan(now, Purpose::check, Duration());
@@ -43,28 +52,51 @@ void LinkJudge::peer_slowed(TimePoint now) {
 }
 
 void LinkJudge::downloads_ended(TimePoint now) {
-  if (now - tested_at_ < recheck_period) return;
+  if (now - tested_at_ >= recheck_period) plan_retest(now);
+}
+
+void LinkJudge::plan_retest(TimePoint now) {
   attempts_ = 0;
-  if (is_slow() && rate_ < limit_)
-    plan(now, is_lossy_ ? Purpose::loss : Purpose::confirm, next_test_delay);
+  if (is_slow_by_test()) plan(now, is_lossy_ ? Purpose::loss : Purpose::confirm, next_test_delay);
+}
+
+bool LinkJudge::is_slow_by_test() const {
+  return node_.config().link_rate == 0 && rate_ < limit_ && is_slow();
 }
 
 void LinkJudge::plan(TimePoint now, Purpose purpose, Duration delay) {
-  if (deadline() || node_.config().link_rate > 0) return;
+  if (is_busy() || node_.config().link_rate > 0) return;
   purpose_ = purpose;
   test_at_ = now + delay + random_delay(prng_, delay + Duration(1));
 }
 
-void LinkJudge::advance(TimePoint now, bool may_test) {
+void LinkJudge::advance(TimePoint now, bool may_test, bool is_downloading) {
   if (const auto result = test_.take_result(now)) apply(now, *result);
+  turn_at_.reset();
+  const auto retest_at = std::exchange(retest_at_, std::nullopt);
   // Multicast datagrams would be lost in the queues that a test fills.
   if (!may_test || out_.sessions().find(group_session) != nullptr) {
     test_.cancel();
     test_at_.reset();
     return;
   }
-  if (test_at_ && now >= *test_at_) return start_test(now);
-  if (attempts_ >= test_attempts_max || deadline()) return;
+  if (test_at_ && now >= *test_at_) {
+    const bool is_first = rate_ == 0 && attempts_ == 0 && partners_.empty();
+    const TimePoint turn = is_first && !is_downloading ? first_turn(now) : now;
+    if (now >= turn) return start_test(now);
+    turn_at_ = turn;
+  }
+  if (is_busy()) return;
+  if (retest_count_ > 0 && faster_count() == 0) retest_count_ = 0;
+  if (!is_downloading && retest_count_ < retest_delays.size() && is_slow_by_test()) {
+    if (retest_at && now >= *retest_at) {
+      ++retest_count_;
+      return plan_retest(now);
+    }
+    const Duration delay = retest_delays.at(retest_count_);
+    retest_at_ = retest_at ? *retest_at : now + delay + random_delay(prng_, delay);
+  }
+  if (attempts_ >= test_attempts_max) return;
   if (rate_ == 0) {
     if (!choose_partners().empty())
       plan(now, Purpose::measure, attempts_ == 0 ? first_test_delay : retry_test_delay);
@@ -74,7 +106,19 @@ void LinkJudge::advance(TimePoint now, bool may_test) {
 }
 
 std::optional<TimePoint> LinkJudge::deadline() const {
-  return earliest(test_at_, test_.deadline());
+  return earliest(earliest(turn_at_ ? turn_at_ : test_at_, retest_at_), test_.deadline());
+}
+
+TimePoint LinkJudge::first_turn(TimePoint now) {
+  const auto members = node_.view().registrar_candidates();
+  const auto untested = std::ranges::count_if(members, [&](const NodeId& member) {
+    return member < node_.id() && board_.of(member).rate == 0 && node_.view().knows_ranges(member);
+  });
+  const std::size_t group_size = (members.size() + first_test_turns - 1) / first_test_turns;
+  const std::size_t turns =
+      static_cast<std::size_t>(untested) / std::max<std::size_t>(group_size, 1);
+  if (turns < std::exchange(turns_ahead_, turns)) turns_fell_at_ = now;
+  return turns_fell_at_ + turn_time * static_cast<Duration::rep>(turns);
 }
 
 std::vector<NodeId> LinkJudge::choose_partners() {

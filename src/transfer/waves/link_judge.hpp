@@ -29,7 +29,8 @@ class LinkJudge {
   void downloads_ended(TimePoint now);
   /// Due after any of the above, after a change of members or statuses, and at deadline().
   /// @param may_test  false while a test would disturb
-  void advance(TimePoint now, bool may_test);
+  /// @param is_downloading  the first test then does not wait for its turn
+  void advance(TimePoint now, bool may_test, bool is_downloading);
 
   [[nodiscard]] std::optional<TimePoint> deadline() const;
   /// In bytes per second; 0: unknown. A lossy link counts half: TCP fills it only while it is idle
@@ -48,6 +49,11 @@ class LinkJudge {
   };
 
   void plan(TimePoint now, Purpose purpose, Duration delay);
+  [[nodiscard]] bool is_busy() const { return test_at_ || test_.deadline(); }
+  /// When the first test may begin, after those of the members with lower ids.
+  [[nodiscard]] TimePoint first_turn(TimePoint now);
+  [[nodiscard]] bool is_slow_by_test() const;
+  void plan_retest(TimePoint now);
   void start_test(TimePoint now);
   void apply(TimePoint now, std::uint64_t result);
   [[nodiscard]] std::vector<NodeId> choose_partners();
@@ -65,6 +71,11 @@ class LinkJudge {
   std::uint32_t attempts_ = 0;  ///< tests in a row that have settled nothing
   Purpose purpose_ = Purpose::measure;
   std::optional<TimePoint> test_at_;
+  std::optional<TimePoint> turn_at_;    ///< while the planned test waits for it
+  std::size_t turns_ahead_ = SIZE_MAX;  ///< at the last look
+  TimePoint turns_fell_at_{};
+  std::optional<TimePoint> retest_at_;
+  std::size_t retest_count_ = 0;  ///< since another node became faster
   std::vector<NodeId> partners_;  ///< being dialled
   TimePoint tested_at_{}, recheck_from_{};
 };

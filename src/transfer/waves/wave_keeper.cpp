@@ -70,7 +70,8 @@ void WaveKeeper::update(TimePoint now, const NodeActivity& activity) {
   update_feeds(now);
   // A reader of a few ranges would notice a test.
   judge_.advance(now,
-                 !node_.view().is_paused(now) && (activity.reads_whole || !activity.reads_ranges));
+                 !node_.view().is_paused(now) && (activity.reads_whole || !activity.reads_ranges),
+                 began_.has_value());
   status_.segments = activity.segments;
   status_.rate = judge_.rate();
   status_.is_slow = judge_.is_slow();

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -40,8 +42,13 @@ TEST_SUITE("transfer/session_keeper") {
     CHECK(node.keeper.maintain_mesh(start + 999ms, node.members).empty());
     const Links links{{node.members[2], std::nullopt}, {node.members[3], SessionId{7}}};
     CHECK(node.keeper.maintain_mesh(start + 1s, node.members) == links);
-    CHECK(node.keeper.maintain_mesh(start + 60s, node.members).empty());
-    CHECK(node.keeper.maintain_mesh(start + 61s, node.members) == links);
+    Links in_turns;
+    for (TimePoint now = start + 2s; now <= start + 61s; now += 1s) {
+      const Links due = node.keeper.maintain_mesh(now, node.members);
+      CHECK(due.size() <= 1);
+      in_turns.insert(in_turns.end(), due.begin(), due.end());
+    }
+    CHECK(std::ranges::is_permutation(in_turns, links));
   }
 
   TEST_CASE("a cluster too large for a mesh needs no timer until a session opens") {

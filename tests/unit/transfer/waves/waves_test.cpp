@@ -120,7 +120,43 @@ TEST_SUITE("transfer/waves") {
       rig.hear(1, 12'000'000);
       rig.run_for(10s);
       CHECK(rig.board.own().is_slow == (second == 5e6));
+      CHECK(rig.keeper.deadline().has_value() == rig.board.own().is_slow);
+    }
+  }
+
+  TEST_CASE("an idle node that was wrongly found slow recovers") {
+    for (const Duration busy : {3s, 15s, 60s}) {
+      EchoRig rig;
+      rig.hear(1, 12'000'000);
+      rig.run_for(busy);
+      REQUIRE(rig.board.own().is_slow);
+      rig.rate = 12e6;
+      rig.run_for(std::min<Duration>(80 * busy, 5min));
+      CHECK(!rig.board.own().is_slow);
       CHECK(!rig.keeper.deadline());
+    }
+  }
+
+  TEST_CASE("a node that is slow tests only five more times while it is idle") {
+    EchoRig rig;
+    rig.hear(1, 12'000'000);
+    rig.run_for(2s);
+    const std::uint64_t two_tests = rig.echoed;
+    rig.run_for(3h);
+    CHECK(rig.board.own().is_slow);
+    CHECK(!rig.keeper.deadline());
+    CHECK(rig.echoed <= 4 * two_tests);
+  }
+
+  TEST_CASE("the first test waits for the members with lower ids, unless a download has begun") {
+    for (const bool is_downloading : {false, true}) {
+      EchoRig rig;
+      for (std::uint8_t i = 1; i <= 4; ++i)
+        rig.view.members.push_back({{std::byte{0}, std::byte{i}}});
+      rig.run_for(1500ms, {.reads_whole = is_downloading});
+      CHECK((rig.echoed > 0) == is_downloading);
+      rig.run_for(10s);
+      CHECK(rig.echoed > 0);
     }
   }
 
