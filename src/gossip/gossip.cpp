@@ -213,7 +213,8 @@ bool Gossip::Impl::settle_announcements(TimePoint now) {
     progress = true;
   }
   while (auto bulk = announcements.poll_bulk()) {
-    events.emplace_back(BulkSend{bulk->to, bulk_frame(BulkKind::announcements, bulk->frame)});
+    events.emplace_back(BulkSend{
+        bulk->to, bulk_frame(BulkKind::announcements, bulk->frame), {Topic::Part::announcements}});
     progress = true;
   }
   return progress;
@@ -454,6 +455,9 @@ std::optional<TimePoint> Gossip::poll_timeout() const {
 std::span<const NodeId> Gossip::live() const { return impl_->membership.table().live(); }
 std::span<const NodeId> Gossip::registrar_candidates() const {
   return impl_->membership.table().candidates();
+}
+std::uint64_t Gossip::members_version() const {
+  return 2 * impl_->membership.table().change_count() + (expects_members() ? 1 : 0);
 }
 const Member* Gossip::find(const NodeId& id) const { return impl_->membership.table().find(id); }
 std::vector<Member> Gossip::members() const { return impl_->membership.table().members(); }

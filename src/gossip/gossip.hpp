@@ -70,9 +70,16 @@ struct GossipConfig {
   std::uint64_t seed = 1;       ///< choices only
 };
 
+/// Whose message it is, for counting.
+struct Topic {
+  enum class Part : std::uint8_t { membership, announcements, app };
+  Part part = Part::membership;
+  std::uint8_t app_kind = 0;
+};
 struct Transmit {
   Endpoint to;
   Bytes datagram;
+  Topic topic{};
 };
 /// A member appeared, changed state or changed its addresses.
 struct MemberChanged {
@@ -91,6 +98,7 @@ struct AppMessage {
 struct BulkSend {
   NodeId to;
   Bytes frame;
+  Topic topic{};
 };
 /// The own incarnation grew to `incarnation`, which must be persisted: somebody held something
 /// against this node (a suspicion, or its id with a higher incarnation) and it has refuted, or it
@@ -193,6 +201,8 @@ class Gossip {
   [[nodiscard]] std::span<const NodeId> live() const;
   /// As live(), without draining and incompatible members: who may be a registrar.
   [[nodiscard]] std::span<const NodeId> registrar_candidates() const;
+  /// Changes whenever a member's record or expects_members() does. O(1).
+  [[nodiscard]] std::uint64_t members_version() const;
   /// O(1). Valid until the next input.
   [[nodiscard]] const Member* find(const NodeId& id) const;
   /// All states, sorted by id. Copies: for operators and tests.

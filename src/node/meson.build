@@ -18,6 +18,7 @@ node_core_lib = static_library('waggle_node_core',
   'names/lookup_message.cpp',
   'names/lookup_registrar.cpp',
   'names/name_journal.cpp',
+  'names/name_records.cpp',
   'names/pin_slots.cpp',
   'objects/segments/directory_homes.cpp',
   'objects/segments/directory_message.cpp',
@@ -36,7 +37,7 @@ node_core_lib = static_library('waggle_node_core',
   'system/told_log.cpp',
   override_options: core_options + request_options, implicit_include_directories: false,
   dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_dep, config_dep, xxhash_dep])
-node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_dep, config_dep, xxhash_dep])
+node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, object_table_dep, gossip_core_dep, transfer_core_dep, cache_dep, config_dep, xxhash_dep])
 
 node_deps = [node_core_dep, transfer_dep, handlers_dep, object_table_dep, ops_core_dep, spdlog_dep, json_dep, yaml_dep]
 node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources, k8s_sources,
@@ -97,7 +98,6 @@ node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources,
   'names/known_members.cpp',
   'names/name_doubts_driver.cpp',
   'names/name_facts.cpp',
-  'names/name_records.cpp',
   'names/name_table_driver.cpp',
   'names/pin_records.cpp',
   'names/unpin_records.cpp',

@@ -185,6 +185,10 @@ struct Metrics::Impl {
   Counter& gossip_rx =
       counters("gossip_rx_bytes_total", "UDP payload bytes of gossip received").Add({});
   Family<Counter>& gossip_packets = counters("gossip_packets_total", "Gossip packets by direction");
+  Family<Counter>& background_bytes =
+      counters("background_bytes_total", "Bytes sent to members apart from downloads, by protocol");
+  Family<Counter>& background_packets = counters(
+      "background_packets_total", "Packets sent to members apart from downloads, by protocol");
   Family<Counter>& gossip_dropped =
       counters("gossip_dropped_total", "Gossip packets dropped, by reason");
   Family<Counter>& bytes = counters("bytes_total", "Content bytes by protocol and source");
@@ -313,6 +317,10 @@ void Metrics::set_levels(const CoreLevels& levels) {
   follow(m.gossip_dropped.Add({{"reason", "over_rate"}}), levels.dropped_over_rate);
   follow(m.gossip_dropped.Add({{"reason", "unknown_type"}}), levels.dropped_unknown_type);
   follow(m.gossip_dropped.Add({{"reason", "other"}}), levels.dropped_other);
+  for (const auto& [protocol, bytes, packets] : levels.background) {
+    follow(m.background_bytes.Add({{"protocol", protocol}}), bytes);
+    follow(m.background_packets.Add({{"protocol", protocol}}), packets);
+  }
   m.swarms.Set(static_cast<double>(levels.swarms));
   for (const auto& [resource, count] : levels.holdings)
     m.held.Add({{"resource", std::string(resource)}}).Set(static_cast<double>(count));

@@ -29,6 +29,11 @@ struct CoreLevels {
   std::uint64_t dropped_unknown_key = 0, dropped_unauthenticated = 0, dropped_replay = 0,
                 dropped_malformed = 0, dropped_over_rate = 0, dropped_unknown_type = 0,
                 dropped_other = 0;
+  struct Sent {
+    std::string protocol;
+    std::uint64_t bytes = 0, packets = 0;
+  };
+  std::vector<Sent> background{};
   std::size_t swarms = 0;
   Holdings holdings{};
   std::uint64_t relayed_bytes = 0, relay_repairs = 0, relay_failures = 0;

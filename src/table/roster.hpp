@@ -40,6 +40,8 @@ class Roster {
   bool note_heard(const NodeId& node) { return silent_until_.erase(node) > 0; }
 
   [[nodiscard]] std::size_t size() const { return members_.size(); }
+  /// The live ones, with this node.
+  [[nodiscard]] const std::vector<Member>& members() const { return members_; }
   [[nodiscard]] bool is_large() const;
   [[nodiscard]] bool is_live(const NodeId& node) const { return find(node) != nullptr; }
   /// True if the node has not been live for `objects.repair_after`.

@@ -271,7 +271,7 @@ void TableCore::settle() {
   anti_entropy_.advance();
   holder_.advance();
   coordinator_.advance();
-  census_.advance();
+  census_.advance(is_synced());
   locks_.advance();
   handover_.advance(is_synced());
   if (is_synced()) {

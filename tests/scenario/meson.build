@@ -1,5 +1,6 @@
 # Stories on the simulator.
 scenario_sources = files(
+  'background_test.cpp',
   'churn_test.cpp',
   'cold_pull_test.cpp',
   'crowd_test.cpp',

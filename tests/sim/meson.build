@@ -36,12 +36,20 @@ jobs_lib = static_library('waggle_sim_jobs',
   'jobs/job_trace.cpp',
   include_directories: include_directories('..'), override_options: control_options, implicit_include_directories: false,
   dependencies: [base_dep, node_core_dep, fmt_dep])
-sim_dep = declare_dependency(link_with: [jobs_lib, worlds_lib, sim_lib], include_directories: include_directories('..'), dependencies: [base_dep, control_core_dep])
+services_lib = static_library('waggle_sim_services',
+  'background/background_world.cpp',
+  'background/table_member.cpp',
+  'buckets/bucket_node.cpp',
+  include_directories: include_directories('..'), override_options: core_options, implicit_include_directories: false,
+  dependencies: [base_dep, control_core_dep, fmt_dep])
+sim_dep = declare_dependency(link_with: [services_lib, jobs_lib, worlds_lib, sim_lib], include_directories: include_directories('..'), dependencies: [base_dep, control_core_dep])
 
 # Random runs by seed: ./dev sim, ./dev soak.
 executable('storm', 'storm.cpp', dependencies: [sim_dep])
 # Generated jobs by seed: zones, uneven rates and partial readers.
 executable('sim_jobs', 'jobs/main.cpp', override_options: control_options, dependencies: [sim_dep, fmt_dep])
+# The background traffic of a cluster, by protocol.
+executable('sim_background', 'background/main.cpp', override_options: core_options, dependencies: [sim_dep, fmt_dep])
 # Histories of S3 operations by seed, for the checker of the end-to-end tests.
-histories = executable('histories', 'buckets/bucket_node.cpp', 'buckets/histories.cpp', 'buckets/history_run.cpp',
+histories = executable('histories', 'buckets/histories.cpp', 'buckets/history_run.cpp',
   override_options: core_options, dependencies: [sim_dep, fmt_dep])

@@ -18,6 +18,12 @@ using transfer::ChunkVerdict;
 
 constexpr Duration uneven_step = 6ms;
 constexpr std::uint64_t control_overhead_bytes = 60;
+constexpr std::uint64_t datagram_header_bytes = 28;
+constexpr std::uint64_t tcp_segment_bytes = 52;  ///< without data
+/// What one end sends to open and close a session: six segments, and its handshake message.
+constexpr std::uint64_t handshake_bytes = 6 * tcp_segment_bytes + 354;
+/// Each end of a session sends a keepalive probe or its answer in this time.
+constexpr Duration keepalive_period = 30s;
 constexpr std::int64_t wall_start_ms = 1'800'000'000'000;
 constexpr std::size_t boot_offset = 12;  // of a datagram's header; its counter follows
 
@@ -46,8 +52,7 @@ node::DistributorConfig make_config(const Simulator& sim, NodeIndex index, Disk&
   config.exchange.incarnation = disk.incarnation;
   config.exchange.seed = mix_seed(config.gossip.seed);
   config.exchange.sends_status = true;
-  config.exchange.link_rate =
-      125'000'000;  // its links do not push back, so a test would tell nothing
+  config.exchange.link_rate = sim.config().tests_links ? 0 : 125'000'000;
   config.exchange.hash_lanes = index % 2 == 0 ? 1 : sha256_lanes_max;  // processors differ
   config.exchange.in_flight_per_host = sim.config().in_flight_per_host;
   config.inventory.quota_bytes = sim.config().cache_quota_bytes;
@@ -188,6 +193,8 @@ void Node::check_sealed_once(ByteView datagram) {
 
 void Node::session_opened(SessionId session, const NodeId& peer, const SessionEnd& end) {
   sim_.trace().add(sim_.now(), index_, "session", to_value(session), end.peer);
+  count_session_time();
+  other_wire_bytes_ += handshake_bytes;
   for (auto it = sessions_.begin(); it != sessions_.end();) {
     it = it->second.peer_id == end.peer_id ? sessions_.erase(it) : std::next(it);
   }
@@ -197,6 +204,7 @@ void Node::session_opened(SessionId session, const NodeId& peer, const SessionEn
 }
 
 void Node::session_closed(SessionId session) {
+  count_session_time();
   if (sessions_.erase(session) == 0) return;
   sim_.trace().add(sim_.now(), index_, "closed", to_value(session));
   core_->session_closed(now(), session);
@@ -204,8 +212,23 @@ void Node::session_closed(SessionId session) {
   pump();
 }
 
+Duration Node::session_time() const {
+  return session_time_ + (sim_.now() - sessions_counted_at_) * std::ssize(sessions_);
+}
+
+void Node::count_session_time() {
+  session_time_ = session_time();
+  sessions_counted_at_ = sim_.now();
+}
+
+std::uint64_t Node::wire_bytes() const {
+  const auto keepalives = static_cast<std::uint64_t>(session_time() / keepalive_period);
+  return gossip_bytes_ + control_bytes_ + other_wire_bytes_ + keepalives * tcp_segment_bytes;
+}
+
 void Node::control_arrived(SessionId session, const Bytes& frame) {
   if (!sessions_.contains(session)) return;
+  other_wire_bytes_ += tcp_segment_bytes;
   sim_.trace().add(sim_.now(), index_, "control", Trace::fingerprint(frame), frame.size());
   core_->handle_control(now(), session, frame);
   pump();
@@ -215,6 +238,12 @@ void Node::block_arrived(SessionId session, const transfer::SendBlock& block, Va
                          std::uint64_t sender_size) {
   if (!sessions_.contains(session)) return;
   sim_.trace().add(sim_.now(), index_, "block", to_value(block.chunk), block.offset);
+  if (block.tag == transfer::link_test_tag) {
+    static_cast<void>(core_->exchange().block_received(
+        now(), session, {block.tag, block.chunk, block.offset, block.length}));
+    core_->settle(now());
+    return pump();
+  }
   const auto swarm = core_->exchange().find(block.tag);
   if (!swarm) return;
   const DiskPartial* target = partial(*swarm);
@@ -244,6 +273,7 @@ void Node::pump() {
     while (auto transmit = core_->poll_transmit()) {
       moved = true;
       gossip_bytes_ += transmit->datagram.size();
+      other_wire_bytes_ += datagram_header_bytes;
       check_sealed_once(transmit->datagram);
       sim_.trace().add(sim_.now(), index_, "transmit", Trace::fingerprint(transmit->datagram));
       const auto to = node_at(transmit->to, sim_.size());
@@ -259,6 +289,7 @@ void Node::pump() {
       execute(*command);
     }
     while (const auto message = core_->poll_app_message()) {
+      moved = true;
       if (sim_.app_handler()) sim_.app_handler()(index_, *message);
     }
   }
@@ -343,6 +374,7 @@ void Node::run(const transfer::SendControl& send) {
 }
 
 std::optional<Node::Stored> Node::content_of(const transfer::SendBlock& block) {
+  if (block.tag == transfer::link_test_tag) return Stored{};
   const auto forged = forged_variant(lie_, block.chunk, block.relayed);
   if (const auto blob = disk_.blobs.find(block.digest); blob != disk_.blobs.end()) {
     return Stored{forged.value_or(true_bytes), blob->second};
@@ -368,6 +400,10 @@ void Node::run(const transfer::SendBlock& send) {
   const SessionEnd end = session->second;
   const auto content = content_of(send);
   if (!content) return;
+  if (send.tag == transfer::link_test_tag) {
+    other_wire_bytes_ += send.length;
+    has_tested_link_ = has_tested_link_ || to_value(send.chunk) == 0;
+  }
   if (lie_ == Lie::silent_hop && send.relayed) {
     return sim_.at_node(index_, Duration{0}, [send](Node& node) { node.relay_left(send); });
   }

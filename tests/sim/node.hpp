@@ -113,6 +113,9 @@ class Node {
   [[nodiscard]] std::uint64_t peer_bytes() const { return peer_bytes_; }
   [[nodiscard]] std::uint64_t upstream_bytes() const { return upstream_bytes_; }
   [[nodiscard]] std::uint64_t gossip_bytes() const { return gossip_bytes_; }
+  /// All that it has sent but content, with headers and an estimate of what TCP adds.
+  [[nodiscard]] std::uint64_t wire_bytes() const;
+  [[nodiscard]] bool has_tested_link() const { return has_tested_link_; }
   [[nodiscard]] std::size_t buffer_count() const { return buffers_.size(); }
   [[nodiscard]] std::size_t buffer_count(SwarmId swarm) const;
   [[nodiscard]] std::size_t fetch_count() const { return fetches_.size(); }
@@ -135,6 +138,9 @@ class Node {
   /// The origin wants to be left alone: so it is, a tenth longer at most.
   void pause_host(Duration asked);
   void pump();
+  /// Due before the number of sessions changes.
+  void count_session_time();
+  [[nodiscard]] Duration session_time() const;
   void execute(const node::Command& command);
   void later(Duration delay, std::function<void(TimePoint)> apply);
   /// The same, unless the swarm's blob is closed in the meantime.
@@ -197,6 +203,10 @@ class Node {
   std::uint64_t upstream_bytes_ = 0;
   std::uint64_t gossip_bytes_ = 0;
   std::uint64_t control_bytes_ = 0;
+  std::uint64_t other_wire_bytes_ = 0;  ///< beyond these two
+  Duration session_time_{};             ///< the sum over all sessions, until sessions_counted_at_
+  TimePoint sessions_counted_at_{};
+  bool has_tested_link_ = false;
   Lie lie_ = Lie::none;
   std::uint64_t bypasses_ = 0;  ///< fetches recognised as such
   bool pumping_ = false;

@@ -207,7 +207,7 @@ void Simulator::pull(NodeIndex index, const Blob& blob, std::optional<TimePoint>
 
 void Simulator::step() {
   events_.step();
-  if (events_.executed() % check_every_ != 0) return;
+  if (config_.check_every == 0 || events_.executed() % check_every_ != 0) return;
   check();
   // One node's structures at a time, each in its turn.
   const auto& node = nodes_[events_.executed() / check_every_ % nodes_.size()];
@@ -275,6 +275,7 @@ void Simulator::wind_down() {
 }
 
 void Simulator::check_all() {
+  if (config_.check_every == 0) return;
   check();
   for (auto& node : nodes_) {
     if (node) node->core().check_invariants();

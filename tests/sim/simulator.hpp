@@ -36,7 +36,9 @@ struct SimConfig {
   std::uint32_t in_flight_per_host = 64;  ///< upstream requests for claimed extents
   /// After every so many events the checkers look, and one node's structures are recounted from
   /// scratch. More seldom above observers_max nodes, so that a look stays as cheap per event.
+  /// 0: never.
   std::uint64_t check_every = 64;
+  bool tests_links = false;  ///< otherwise each node is told the rate of its link
 };
 
 class Simulator;

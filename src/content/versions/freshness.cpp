@@ -38,6 +38,12 @@ void Freshness::raise_floor(std::optional<std::uint16_t> scope, TimePoint at) {
   floor = std::max(floor, at);
 }
 
+void Freshness::note_read(TimePoint now, const Subject& subject) {
+  if (!subject.is_writable()) return;
+  last_read_ = now;
+  if (std::exchange(coverage_.is_idle, false) && on_wake_) on_wake_(now);
+}
+
 TimePoint Freshness::stamp(TimePoint now, const Subject& subject) {
   if (!subject.is_writable()) return now;
   const TimePoint at = std::max(

@@ -8,8 +8,10 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 
 namespace waggle::content {
 
@@ -55,12 +57,16 @@ struct Coverage {
   bool has_older_members = false;  ///< they report their writes only to the directory
   /// In a gap, this node can then have missed only writes that a minority made on its own.
   bool has_asked_majority = false;
+  bool is_idle = false;    ///< nothing has been read for a while, so no lease is renewed
+  bool is_waking = false;  ///< the recovery only takes the leases of a node that was idle
 };
 
 class Freshness {
  public:
   /// A read waits so long after a recovery began; then it asks the store.
   static constexpr Duration recovery_wait_max = std::chrono::seconds(1);
+  /// The same after a pause, when the node needs only one round trip unless a member is silent.
+  static constexpr Duration waking_wait_max = std::chrono::milliseconds(250);
   /// The same if the store has failed; then the read fails.
   static constexpr Duration outage_wait_max = std::chrono::seconds(4);
   /// After this time a write has reached every connected node, and older shared answers are gone.
@@ -84,6 +90,12 @@ class Freshness {
   /// This node may have missed writes before that time; nullopt: it has caught up.
   void set_gap(std::optional<TimePoint> end) { gap_end_ = end; }
   void set_coverage(const Coverage& coverage) { coverage_ = coverage; }
+  /// Names who is told of the first read of an idle node. It may call the inputs above.
+  void on_wake(std::function<void(TimePoint)> listener) { on_wake_ = std::move(listener); }
+
+  /// Due before a read asks for a verdict. Without reads, the state becomes `recovering`.
+  void note_read(TimePoint now, const Subject& subject);
+  [[nodiscard]] TimePoint last_read() const { return last_read_; }
 
   /// The time for the answer to a request that is sent from now on. It may be a few ms ahead.
   [[nodiscard]] TimePoint stamp(TimePoint now, const Subject& subject);
@@ -112,6 +124,10 @@ class Freshness {
 
   [[nodiscard]] Coverage::State state(TimePoint now) const;
   [[nodiscard]] bool is_current(TimePoint now, const Subject& subject) const;
+  /// How long a read waits for the present recovery before it asks the store.
+  [[nodiscard]] Duration recovery_wait() const {
+    return coverage_.is_waking ? waking_wait_max : recovery_wait_max;
+  }
   /// True while a recovery that began less than `wait_max` ago may still change a verdict.
   [[nodiscard]] bool should_wait(TimePoint now, const Subject& subject, Duration wait_max) const;
   [[nodiscard]] bool has_older_members() const { return coverage_.has_older_members; }
@@ -137,6 +153,8 @@ class Freshness {
   std::optional<TimePoint> gap_end_;
   Coverage coverage_;
   TimePoint last_stamp_ = TimePoint::min();
+  TimePoint last_read_ = TimePoint::min();
+  std::function<void(TimePoint)> on_wake_;
 };
 
 }  // namespace waggle::content

@@ -61,6 +61,7 @@ bool VersionTable::needs_home(TimePoint now, const VersionQuery& query, const En
 }
 
 std::optional<Resolution> VersionTable::find(TimePoint now, const VersionQuery& query) const {
+  freshness_.note_read(now, query.policy.subject);
   const auto found = entries_.find(query.name);
   if (found == entries_.end() || found->second.is_refuted || query.needs_server)
     return std::nullopt;
@@ -116,11 +117,12 @@ VersionTable::FlightId VersionTable::join(TimePoint now, const VersionQuery& que
 VersionTable::Step VersionTable::next(TimePoint now, const FlightId& id) {
   Flight& flight = flights_.at(id);
   const content::Subject& subject = flight.query.policy.subject;
+  freshness_.note_read(now, subject);
   switch (flight.phase) {
     case Phase::begun:
     case Phase::recalled:
       if (now < flight.wait_until &&
-          freshness_.should_wait(now, subject, Freshness::recovery_wait_max))
+          freshness_.should_wait(now, subject, freshness_.recovery_wait()))
         return Step::wait;
       if (flight.phase == Phase::begun && flight.query.has_record) return Step::find_record;
       return choose_source(now, id, flight);

@@ -128,6 +128,10 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.dropped_over_rate = gossip.dropped_over_rate;
   levels.dropped_unknown_type = gossip.dropped_unknown_type;
   levels.dropped_other = gossip.dropped_other;
+  for (const auto& [bytes, packets] : distributor.background_traffic().counts()) {
+    levels.background.push_back(
+        {std::string(BackgroundTraffic::names.at(levels.background.size())), bytes, packets});
+  }
   levels.swarms = exchange.swarms;
   levels.upload_bytes = exchange.upload_bytes + distributor.message_upload_bytes();
   levels.cross_zone_bytes = distributor.cross_zone_bytes();

@@ -87,6 +87,7 @@ void MemberTable::update_self(const Member& self) {
 // --- what follows a change -----------------------------------------------------------------------
 
 void MemberTable::put(TimePoint now, const Member& member) {
+  ++change_count_;
   const auto it = entries_.find(member.id);
   if (it == entries_.end()) {
     const auto& entry = entries_.emplace(member.id, Entry{member, now}).first->second;

@@ -72,6 +72,9 @@ class MemberTable {
   /// The highest protocol version that this node and every compatible live member speak.
   [[nodiscard]] std::uint8_t cluster_version() const { return versions_.begin()->first; }
 
+  /// Grows whenever a record is added or changed.
+  [[nodiscard]] std::uint64_t change_count() const { return change_count_; }
+
   /// Over (id, incarnation) of the live: equal on nodes that agree. Suspicion does not show.
   [[nodiscard]] std::uint64_t hash() const { return hash_; }
   [[nodiscard]] const std::array<std::uint64_t, member_buckets>& bucket_hashes() const {
@@ -116,6 +119,7 @@ class MemberTable {
   std::array<std::size_t, 4> counts_{};
   std::array<std::uint64_t, member_buckets> buckets_{};
   std::uint64_t hash_ = 0;
+  std::uint64_t change_count_ = 0;
 };
 
 }  // namespace waggle::gossip

@@ -36,6 +36,12 @@ bool is_probe(const GossipMessage& message) {
          type == PacketType::nack;
 }
 
+Topic topic_of(const GossipMessage& message) {
+  if (const auto* app = std::get_if<App>(&message)) return {Topic::Part::app, app->kind};
+  const bool is_announcement = std::holds_alternative<AnnouncementBody>(message);
+  return {is_announcement ? Topic::Part::announcements : Topic::Part::membership};
+}
+
 const std::optional<Member>* sender_record(const GossipMessage& message) {
   if (const auto* ping = std::get_if<Ping>(&message)) return &ping->self;
   if (const auto* ack = std::get_if<Ack>(&message)) return &ack->self;
@@ -316,7 +322,7 @@ void Courier::send(TimePoint now, Outgoing&& outgoing) {
   transmit(*address, destination, std::move(outgoing.message));
   if (!is_request || member == nullptr || member->endpoints.size() < 2) return;
   if (sent_requests_.size() >= sent_requests_max) sent_requests_.pop_front();
-  sent_requests_.push_back({to, now, others_.back().datagram});
+  sent_requests_.push_back({to, now, others_.back()});
   // The member's next probe may be many periods away, and claims cannot wait for it.
   if (sessions_.note_request(now, to)) probe_paths(now, to, member->endpoints);
 }
@@ -324,7 +330,7 @@ void Courier::send(TimePoint now, Outgoing&& outgoing) {
 void Courier::repeat_requests(TimePoint now, const NodeId& id) {
   std::erase_if(sent_requests_, [&](const SentRequest& request) {
     if (request.to == id && now - request.at <= requests_repeated_for)
-      others_.push_back({sessions_.path(id), request.datagram});
+      others_.push_back({sessions_.path(id), request.transmit.datagram, request.transmit.topic});
     return request.to == id;
   });
 }
@@ -450,7 +456,7 @@ void Courier::transmit(const Endpoint& to, const std::optional<Destination>& des
   const Bytes body = encode(message);
   WAGGLE_ASSERT(body.size() <= body_bytes_max_);
   auto& queue = is_probe(message) ? probes_ : others_;
-  queue.push_back({to, seal_.seal(type_of(message), destination, body, cast)});
+  queue.push_back({to, seal_.seal(type_of(message), destination, body, cast), topic_of(message)});
 }
 
 std::optional<Transmit> Courier::poll_transmit() {

@@ -90,7 +90,7 @@ class Courier {
   struct SentRequest {
     NodeId to;
     TimePoint at;
-    Bytes datagram;
+    Transmit transmit;
   };
   [[nodiscard]] Result<std::optional<Received>> read(TimePoint now, const Endpoint& from,
                                                      const PacketHeader& header,

@@ -66,8 +66,9 @@ void CoreLoop::send_app(const NodeId& to, AppKind kind, ByteView payload) {
   pump();
 }
 
-void CoreLoop::send_on_session(const NodeId& to, AppKind kind, ByteView payload) {
-  distributor_.send_on_session(now(), to, kind, payload);
+void CoreLoop::send_on_session(const NodeId& to, AppKind kind, ByteView payload,
+                               std::size_t content_bytes) {
+  distributor_.send_on_session(now(), to, kind, payload, content_bytes);
   pump();
 }
 

@@ -57,7 +57,8 @@ class CoreLoop {
   /// @pre payload.size() <= Gossip::app_payload_bytes_max()
   void send_app(const NodeId& to, AppKind kind, ByteView payload);
   /// As Distributor::send_on_session, and pumps.
-  void send_on_session(const NodeId& to, AppKind kind, ByteView payload);
+  void send_on_session(const NodeId& to, AppKind kind, ByteView payload,
+                       std::size_t content_bytes = 0);
 
   /// Notified after each input, so the conditions must be cheap.
   [[nodiscard]] const Waits& waits() const { return waits_; }

@@ -35,6 +35,7 @@ constexpr std::array<AppChannel, 3> app_channels{{{Channel::objects, AppKind::ob
 constexpr std::uint8_t app_kind_claims = 1;
 constexpr std::uint8_t app_kind_claim_bundle = 10;
 constexpr std::size_t app_messages_max = 64;
+constexpr std::size_t ip4_udp_header_bytes = 28;
 
 constexpr Duration bulk_wait_max = std::chrono::seconds(3);
 
@@ -44,6 +45,29 @@ Bytes on_channel(Channel channel, ByteView message) {
   frame.push_back(static_cast<std::byte>(channel));
   append(frame, message);
   return frame;
+}
+
+BackgroundTraffic::Protocol protocol_of(AppKind kind) {
+  using Protocol = BackgroundTraffic::Protocol;
+  switch (kind) {
+    case AppKind::names:
+      return Protocol::name_records;
+    case AppKind::writes:
+      return Protocol::leases;
+    case AppKind::directory:
+      return Protocol::directory;
+    case AppKind::objects:
+      return Protocol::object_table;
+    default:
+      return Protocol::other;
+  }
+}
+
+BackgroundTraffic::Protocol protocol_of(gossip::Topic topic) {
+  using Part = gossip::Topic::Part;
+  if (topic.part == Part::app) return protocol_of(static_cast<AppKind>(topic.app_kind));
+  return topic.part == Part::membership ? BackgroundTraffic::Protocol::membership
+                                        : BackgroundTraffic::Protocol::announcements;
 }
 
 transfer::ExchangeConfig with_payload_size(transfer::ExchangeConfig config,
@@ -275,8 +299,10 @@ bool Distributor::send_app(TimePoint now, const NodeId& to, AppKind kind, ByteVi
   return is_sent;
 }
 
-void Distributor::send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload) {
+void Distributor::send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload,
+                                  std::size_t content_bytes) {
   now_ = now;
+  background_.add(protocol_of(kind), payload.size() - content_bytes);
   send_bulk(to,
             on_channel(std::ranges::find(app_channels, kind, &AppChannel::second)->first, payload));
   settle(now);
@@ -319,6 +345,7 @@ bool Distributor::route_gossip() {
               app_messages_.push_back(std::move(item));
             }
           } else if constexpr (std::is_same_v<T, gossip::BulkSend>) {
+            background_.add(protocol_of(item.topic), item.frame.size());
             send_bulk(item.to, on_channel(Channel::gossip, item.frame));
           } else if constexpr (std::is_same_v<T, gossip::LogTold>) {
             commands_.push_back(PersistTold{std::move(item)});
@@ -350,6 +377,10 @@ bool Distributor::route_exchange() {
           } else if constexpr (std::is_same_v<T, transfer::SendControl>) {
             commands_.push_back(
                 transfer::SendControl{item.session, on_channel(Channel::exchange, item.message)});
+          } else if constexpr (std::is_same_v<T, transfer::SendBlock>) {
+            if (item.tag == transfer::link_test_tag)
+              background_.add(BackgroundTraffic::Protocol::link_tests, item.length);
+            commands_.push_back(std::move(item));
           } else if constexpr (std::is_same_v<T, transfer::CreateBlob>) {
             // An earlier release, or a reader of ranges, may have left a journal.
             if (inventory_.catalog().find_partial(item.key.digest, item.key.origin) != nullptr)
@@ -390,7 +421,13 @@ void Distributor::flush_claims() {
 
 std::optional<gossip::Transmit> Distributor::poll_transmit(bool holds_claims) {
   if (!holds_claims) flush_claims();
-  return gossip_.poll_transmit();
+  auto transmit = gossip_.poll_transmit();
+  if (transmit) {
+    const std::size_t headers =
+        transmit->to.is_v4() ? ip4_udp_header_bytes : limits::ip_udp_header_bytes;
+    background_.add(protocol_of(transmit->topic), headers + transmit->datagram.size());
+  }
+  return transmit;
 }
 
 void Distributor::serve(TimePoint now, const Digest& digest, std::optional<std::uint64_t> size) {

@@ -10,6 +10,7 @@
 #include "base/time.hpp"
 #include "content/version_choice.hpp"
 #include "gossip/gossip.hpp"
+#include "node/core/background_traffic.hpp"
 #include "node/core/claim_bundles.hpp"
 #include "node/core/holder_hints.hpp"
 #include "node/core/inventory.hpp"
@@ -148,7 +149,9 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   /// Sends a message of kind `objects` or `directory` over the transfer session, which is dialled
   /// if there is none. It is lost if the session ends or does not come about.
   /// @pre the member knows that kind; payload.size() < limits::control_frame_bytes_max
-  void send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
+  /// @param content_bytes  of the payload, which are no background traffic
+  void send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload,
+                       std::size_t content_bytes = 0);
 
   /// Opens the swarm of `key` for a reader; nullopt when too many swarms are open.
   [[nodiscard]] std::optional<SwarmId> open(TimePoint now, const transfer::SwarmKey& key,
@@ -205,6 +208,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   }
   /// Content that went to a peer in a message of a session, and not through the exchange.
   void count_upload(std::uint64_t bytes) { message_upload_bytes_ += bytes; }
+  [[nodiscard]] const BackgroundTraffic& background_traffic() const { return background_; }
   [[nodiscard]] std::uint64_t message_upload_bytes() const { return message_upload_bytes_; }
   /// The same for content that came from a peer.
   void count_download(const NodeId& from, std::uint64_t bytes) {
@@ -274,6 +278,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   OfferTest may_offer_;
   HolderHints hints_;
+  BackgroundTraffic background_;
   std::uint64_t message_upload_bytes_ = 0;
   std::uint64_t message_cross_zone_bytes_ = 0;
   PauseSwitch pause_;

@@ -130,6 +130,8 @@ void TableHost::refresh_members(Duration age_max) {
   members_read_ = now;
   if (!started_) started_ = now;
   const gossip::Gossip& gossip = loop_.distributor().gossip();
+  const std::uint64_t version = gossip.members_version();
+  if (std::exchange(members_version_, version) == version && core_.is_synced()) return;
   std::vector<objects::Member> members;
   for (const NodeId& node : gossip.live()) {
     if (const auto* member = find_able(node))

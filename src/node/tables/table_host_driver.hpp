@@ -107,6 +107,7 @@ class TableHost : public objects::Host {
   boost::asio::steady_timer timer_;
   TimePoint wake_ = objects::never;
   std::optional<TimePoint> members_read_;
+  std::uint64_t members_version_ = 0;
   std::optional<TimePoint> started_;
   bool is_writing_ = false;
   std::deque<Outgoing> outbox_;

@@ -77,6 +77,7 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
   call->has_fallback = lookup.is_kept && config.stale_if_error > Duration::zero();
   co_await ask_store(&lookup);
   if (!std::exchange(call->has_fallback, false) || call->exchange->begun()) co_return;
+  freshness_.note_read(steady_now(), lookup.policy.subject);
   co_await await_recovery(lookup.policy.subject, content::Freshness::outage_wait_max);
   const auto page = co_await stale_.answer(&config, &call->request, lookup.query);
   if (page) co_return co_await respond_with_page(call, *page);
@@ -86,7 +87,8 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
 boost::asio::awaitable<bool> BackedListings::serve_cached(Lookup* lookup) {
   const content::CachePolicy& policy = lookup->policy;
   const StoreConfig& config = lookup->store->config();
-  co_await await_recovery(policy.subject, content::Freshness::recovery_wait_max);
+  freshness_.note_read(steady_now(), policy.subject);
+  co_await await_recovery(policy.subject, freshness_.recovery_wait());
   TimePoint oldest = steady_now() - policy.revalidate.value_or(listing_valid_max);
   if (freshness_.has_older_members()) {
     const Digest writes = writes_name(config);

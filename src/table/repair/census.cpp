@@ -1,4 +1,4 @@
-// While no copy is lacking, or nothing has changed, a round costs two datagrams for each holder.
+// While no copy is lacking, or nothing has changed, a question costs two datagrams.
 #include "table/repair/census.hpp"
 
 #include <algorithm>
@@ -10,6 +10,10 @@ namespace {
 
 constexpr Duration census_interval_min = std::chrono::seconds(2);
 constexpr Duration census_interval_per_holder = std::chrono::milliseconds(20);
+/// Of the other holders whose report is not known to be outdated, a round asks so many.
+constexpr std::size_t census_turns_max = 4;
+/// The id of a report that answers no question, and only announces a change.
+constexpr std::uint64_t unasked_id = 0;
 constexpr Duration census_interval_per_name = std::chrono::microseconds(50);
 constexpr Duration census_retry_delay = std::chrono::milliseconds(400);
 constexpr Duration census_check_interval = std::chrono::milliseconds(100);
@@ -32,6 +36,7 @@ void Census::members_changed(const Roster::Change& change) {
   for (const NodeId& node : change.departed) {
     reports_.erase(node);
     questions_.erase(node);
+    changed_.erase(node);
   }
   if (!change.joined.empty()) next_round_ = context_.now();
 }
@@ -39,6 +44,10 @@ void Census::members_changed(const Roster::Change& change) {
 void Census::refresh(std::function<void()> done) { queued_.push_back(std::move(done)); }
 
 void Census::handle(const NodeId& from, const Message& message, bool is_synced) {
+  if (message.kind == Message::Kind::report && message.id == unasked_id) {
+    if (roster_.is_live(from)) changed_.insert(from);
+    return;
+  }
   if (message.kind == Message::Kind::report) return take_report(from, message);
   const Request request{message.id, message.value(0)};
   if (message.number == 0) return answer(from, request, is_synced);
@@ -106,7 +115,7 @@ void Census::take_report(const NodeId& from, const Message& message) {
   questions_.erase(question);
 }
 
-void Census::advance() {
+void Census::advance(bool is_synced) {
   const TimePoint now = context_.now();
   if (!questions_.empty() && now >= next_check_) {
     next_check_ = now + census_check_interval;
@@ -124,8 +133,38 @@ void Census::advance() {
     for (const auto& done : std::exchange(waiting_, {})) done();
   }
   // A request replaces a round that nobody waits for.
-  if (waiting_.empty() && (!queued_.empty() || (questions_.empty() && deadline() <= now)))
-    begin_round();
+  if (!waiting_.empty() || (queued_.empty() && (!questions_.empty() || deadline() > now))) return;
+  announce_change(is_synced);
+  begin_round();
+}
+
+// The first announcement of a run tells that the node may have other settings and copies.
+void Census::announce_change(bool is_synced) {
+  const TimePoint now = context_.now();
+  if (!is_synced || now < announce_at_ || announced_hash_ == store_.lacking_hash()) return;
+  announced_hash_ = store_.lacking_hash();
+  if (store_.table().totals().held_objects == 0) return;
+  announce_at_ = now + census_interval_per_holder * static_cast<Duration::rep>(roster_.size());
+  std::vector<NodeId> others;
+  for (const Member& member : roster_.members()) {
+    if (member.id != context_.self() && !context_.is_legacy(member.id)) others.push_back(member.id);
+  }
+  context_.send_to_others(others, {Message::Kind::report, unasked_id}, Host::Route::datagram);
+}
+
+void Census::keep_due_questions() {
+  std::set<NodeId> due = std::exchange(changed_, {});
+  due.insert(context_.self());
+  auto next = reports_.upper_bound(last_in_turn_);
+  for (std::size_t seen = 0, count = 0; seen < reports_.size() && count < census_turns_max;
+       ++seen, ++next) {
+    if (next == reports_.end()) next = reports_.begin();
+    last_in_turn_ = next->first;
+    if (due.insert(last_in_turn_).second) ++count;
+  }
+  std::erase_if(questions_, [&](const auto& entry) {
+    return reports_.contains(entry.first) && !due.contains(entry.first);
+  });
 }
 
 void Census::begin_round() {
@@ -138,6 +177,7 @@ void Census::begin_round() {
     }
   }
   std::erase_if(reports_, [this](const auto& entry) { return !questions_.contains(entry.first); });
+  if (waiting_.empty()) keep_due_questions();
   next_round_ = context_.now() +
                 std::max(census_interval_min, census_interval_per_holder * std::ssize(questions_));
   for (auto& [node, question] : questions_) ask(node, question);

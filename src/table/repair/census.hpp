@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -20,11 +21,12 @@ namespace waggle::objects {
 
 enum class CopyState : std::uint8_t { good, unconfirmed, absent };
 
-/// Asks all holders in rounds: every few seconds, and on request.
+/// Asks all holders on request. A periodic round asks those that have no report or have announced a
+/// change, and a few others in turn, so its cost does not grow with the cluster.
 class Census {
  public:
   Census(Context& context, const Roster& roster, const RecordStore& store)
-      : context_(context), roster_(roster), store_(store) {}
+      : context_(context), roster_(roster), store_(store), last_in_turn_(context.self()) {}
 
   void members_changed(const Roster::Change& change);
   /// Begins a round in which the holders look at their files first. `done` runs when it ends, after
@@ -33,7 +35,8 @@ class Census {
   /// Takes census and report. @param is_synced  this node's table is
   void handle(const NodeId& from, const Message& message, bool is_synced);
   void files_checked(bool is_synced);
-  void advance();
+  /// @param is_synced  this node's table is
+  void advance(bool is_synced);
   [[nodiscard]] TimePoint deadline() const;
 
   /// A member of message version 1 cannot report, so its copies count while it is live.
@@ -64,6 +67,8 @@ class Census {
   };
 
   void begin_round();
+  void keep_due_questions();
+  void announce_change(bool is_synced);
   void ask(const NodeId& node, Question& question);
   void answer(const NodeId& to, const Request& request, bool is_synced);
   void take_report(const NodeId& from, const Message& message);
@@ -72,6 +77,10 @@ class Census {
   const Roster& roster_;
   const RecordStore& store_;
   std::map<NodeId, Report> reports_;
+  std::set<NodeId> changed_;  ///< since their last report
+  NodeId last_in_turn_;
+  std::optional<std::uint64_t> announced_hash_;  ///< of the copies that this node lacks
+  TimePoint announce_at_{};
   std::uint64_t round_id_ = 0;
   std::map<NodeId, Question> questions_;
   TimePoint next_check_{};

@@ -42,10 +42,14 @@ BucketNode::BucketNode(Node& node, BucketWorld& world, BucketDisk& disk)
       world_(world),
       disk_(disk),
       // Small datagrams, so that catching up takes several.
-      sync_(
-          {node.core().self(), node::make_writer_id(unix_ms(), world.prng.next()), 128,
-           [&node] { return node::WriteMembers::of(node.core().gossip()); }, world.log_entries_max},
-          now(), unix_ms(), disk.journal),
+      sync_({.self = node.core().self(),
+             .writer = node::make_writer_id(unix_ms(), world.prng.next()),
+             .payload_bytes_max = 128,
+             .members = [&node] { return node::WriteMembers::of(node.core().gossip()); },
+             .entries_max = world.log_entries_max,
+             .members_version = [&node] { return node.core().gossip().members_version(); },
+             .period_per_member = world.period_per_member},
+            now(), unix_ms(), disk.journal),
       table_(sync_.freshness(),
              [this](const FlightId& id) {
                sync_.write(now(), Subject::changed_by(bucket_name, flights_.at(id).key));
@@ -56,6 +60,10 @@ BucketNode::BucketNode(Node& node, BucketWorld& world, BucketDisk& disk)
                                        held(read.values.front()).value_or(node::HeldRecord()));
       }) {
   disk_.journal = sync_.snapshot();
+  sync_.freshness().on_wake([this](TimePoint at) {
+    sync_.wake(at);
+    drain();
+  });
   sync_.activate(now());
   later({}, [this] { tick(); });
 }
@@ -72,7 +80,7 @@ void BucketNode::later(Duration delay, const std::function<void()>& action) {
 void BucketNode::ask_store(const std::function<std::function<void()>()>& request) {
   const auto delay = [this] {
     return std::chrono::microseconds(
-        world_.prng.below(world_.prng.chance(0.05) ? 2'500'000 : 9000));
+        world_.prng.below(world_.prng.chance(0.05 * world_.trouble_share) ? 2'500'000 : 9000));
   };
   Simulator& simulator = node_.simulator();
   const Duration back = delay();
@@ -109,7 +117,7 @@ void BucketNode::write(const std::string& key, std::optional<std::uint64_t> vers
   ask_store([this, &world = world_, key, version, done] {
     if (!world.is_store_down) world.objects.erase(key);
     if (!world.is_store_down && version) world.objects[key] = *version;
-    const bool is_response_lost = version && world.prng.chance(0.03);
+    const bool is_response_lost = version && world.prng.chance(0.03 * world.trouble_share);
     return [this, key, done, is_ok = !world.is_store_down && !is_response_lost] {
       auto ids = Subject::changed_by(bucket_name, key);
       if (is_ok) confirm({name_of(key)}, now());
@@ -126,7 +134,8 @@ void BucketNode::get(const std::string& key, const ReadDone& done) {
       {Subject::of_object(bucket_name, key), world_.revalidate, stale_if_error},
       "store",
       true};
-  if (world_.prng.chance(0.02)) table_.clear();  // as if other objects had displaced the entries
+  if (world_.prng.chance(0.02 * world_.trouble_share))
+    table_.clear();  // as if other objects had displaced the entries
   if (const auto cached = table_.find(now(), query)) return done(outcome_of(*cached));
   const FlightId id = table_.join(now(), query);
   const auto [flight, is_new] = flights_.try_emplace(id, Flight{key, {}});
@@ -194,6 +203,7 @@ void BucketNode::land(const FlightId& id) {
 
 void BucketNode::list(const std::string& prefix, const ReadDone& done) {
   const content::CachePolicy policy{Subject::of_listing(bucket_name, prefix), world_.revalidate};
+  sync_.freshness().note_read(now(), policy.subject);
   content::RecordQuery query{name_of("listing:" + prefix), policy.subject};
   query.confirmed_after = policy.usable_after(now());
   find(query, [this, prefix, policy, done](const content::RecordSearch& search) {
@@ -201,6 +211,13 @@ void BucketNode::list(const std::string& prefix, const ReadDone& done) {
       return done({ReadOutcome::Source::cache, search.record->bytes});
     list_at_store(prefix, search, done);
   });
+}
+
+void BucketNode::hold(const std::string& key) {
+  content::CachedRecord record;
+  record.name = name_of(key);
+  record.confirmed = now();
+  store(record);
 }
 
 void BucketNode::list_at_store(const std::string& prefix, const content::RecordSearch& cached,

@@ -22,8 +22,11 @@ struct BucketWorld {
   Prng prng;
   std::optional<Duration> revalidate{};
   std::size_t log_entries_max = node::WriteLog::usual_entries_max;
+  Duration period_per_member = node::LeaseTimes::usual_period_per_member;
   std::map<std::string, std::uint64_t> objects{};  ///< the store's versions
   bool is_store_down = false;
+  /// Scales the chances of late answers, lost responses and displaced entries.
+  double trouble_share = 1;
   /// The registrars of shared lookups. Every node gets every answer, which is the worst case.
   node::ValidAnswers shared{};
 };
@@ -54,6 +57,8 @@ class BucketNode {
              const std::function<void(bool is_ok)>& done);
   void get(const std::string& key, const ReadDone& done);
   void list(const std::string& prefix, const ReadDone& done);
+  /// Stores and publishes a record, as after a read of that key.
+  void hold(const std::string& key);
 
  private:
   using FlightId = mirror::VersionTable::FlightId;

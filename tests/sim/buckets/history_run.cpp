@@ -1,4 +1,5 @@
-// Faults come in episodes, and the cluster converges between them. In a partition the history has
+// Faults come in episodes, and the cluster converges between them. Before some episodes, nodes get
+// no reads or no writes for so long that they give up their leases. In a partition the history has
 // the two documented exceptions: a write through the minority counts from the heal, and the
 // minority's stale reads are left out.
 #include "sim/buckets/history_run.hpp"
@@ -9,6 +10,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
 #include <deque>
 
@@ -51,12 +53,14 @@ class HistoryRun {
               .start_all = false,
               .check_every = 8192}),
         disks_(sim_.size()),
-        nodes_(sim_.size()) {
+        nodes_(sim_.size()),
+        pauses_(sim_.size()) {
     const std::array<std::optional<Duration>, 4> times{0s, 1s, 5min, std::nullopt};
     world_.revalidate = times.at(seed % times.size());
     if (world_.prng.chance(0.2)) world_.log_entries_max = 40;
     if (world_.prng.chance(0.3)) sim_.faults().set_duplicates(0.05);
     if (world_.prng.chance(0.3)) sim_.faults().set_extra_delay(20ms);
+    if (world_.prng.chance(0.4)) world_.period_per_member = 3s;
     sim_.set_app_handler([this](NodeIndex index, const gossip::AppMessage& message) {
       nodes_[index]->receive(message);
     });
@@ -68,7 +72,9 @@ class HistoryRun {
     drive_clients();
     for (int episode = 0; episode < episode_count; ++episode) {
       sim_.run_for(up_to(3s));
+      if (world_.prng.chance(0.5)) pause_clients();
       run_episode();
+      resume_clients();
     }
     is_calm_ = true;
     world_.is_store_down = false;
@@ -82,6 +88,11 @@ class HistoryRun {
   }
 
  private:
+  struct Pause {
+    TimePoint reads_from{};
+    TimePoint writes_from{};
+  };
+
   Duration up_to(Duration limit) {
     return Duration(world_.prng.below(static_cast<std::uint64_t>(limit.count())));
   }
@@ -98,6 +109,23 @@ class HistoryRun {
     sim_.faults().restart(index);
     nodes_[index] = std::make_unique<BucketNode>(*sim_.node(index), world_, disks_[index]);
     burst(index);
+  }
+
+  /// Each node stops reading, writing or both. The clients return one by one during the episode.
+  void pause_clients() {
+    const double reading_share = world_.prng.chance(0.5) ? 0 : 0.5;
+    const double writing_share = world_.prng.chance(0.7) ? 0 : 0.3;
+    const Duration length = node::WriteSync::linger_time + up_to(25s);
+    note("clients pause", 0);
+    for (Pause& pause : pauses_) {
+      if (!world_.prng.chance(reading_share)) pause.reads_from = sim_.now() + length + up_to(30s);
+      if (!world_.prng.chance(writing_share)) pause.writes_from = sim_.now() + length + up_to(15s);
+    }
+    sim_.run_for(length);
+  }
+  void resume_clients() {
+    std::ranges::fill(pauses_, Pause());
+    for (NodeIndex index = 0; index < sim_.size(); ++index) burst(index);
   }
 
   void drive_clients() {
@@ -118,7 +146,7 @@ class HistoryRun {
   }
 
   void write(NodeIndex index, const std::string& key) {
-    if (sim_.node(index) == nullptr) return;
+    if (sim_.node(index) == nullptr || sim_.now() < pauses_[index].writes_from) return;
     // A delete that fails would excuse every later 404.
     const bool is_delete = world_.prng.chance(0.2) && !world_.is_store_down;
     const auto version = is_delete ? std::nullopt : std::optional(operations_.size() + 1);
@@ -136,7 +164,7 @@ class HistoryRun {
 
   /// A read begins when its node takes it, which is stricter for a node that is paused.
   void read(NodeIndex index, const std::string& kind, const std::string& key) {
-    if (sim_.node(index) == nullptr) return;
+    if (sim_.node(index) == nullptr || sim_.now() < pauses_[index].reads_from) return;
     sim_.at_node(index, {}, [=, this](Node&) {
       Operation& operation = operations_.emplace_back(Operation{kind, index, key, sim_.now()});
       const auto done = [this, &operation](const ReadOutcome& outcome) {
@@ -257,6 +285,7 @@ class HistoryRun {
   Simulator sim_;
   std::vector<BucketDisk> disks_;
   std::vector<std::unique_ptr<BucketNode>> nodes_;
+  std::vector<Pause> pauses_;
   std::deque<Operation> operations_;
   std::vector<std::string> faults_;
   bool is_calm_ = false;

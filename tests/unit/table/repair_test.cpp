@@ -95,6 +95,21 @@ TEST_SUITE("table/repair") {
     CHECK(world.keepers(std::string(key_of(names.front()))).empty());
   }
 
+  TEST_CASE("among many holders, all soon know of a lost copy, although each asks only a few") {
+    World world({.nodes = 40});
+    put_numbered(world, 40);
+    world.run_for(30s);
+    const std::size_t before = world.message_count(Host::Route::datagram);
+    world.run_for(20s);
+    CHECK(world.message_count(Host::Route::datagram) - before <= 40 * 20 * 6);
+    SimulatedNode& holder = *world.keepers("7").front();
+    holder.copy_time_min = 1h;
+    holder.fail_read(*holder.blobs.begin());
+    world.run_for(5s);
+    for (const SimulatedNode& node : world.nodes())
+      CHECK(node.core().status().under_replicated == 1);
+  }
+
   TEST_CASE("copies spread again when their zone returns") {
     World world({.nodes = 4});
     world.node(2).zone = world.node(3).zone = "far";

@@ -44,7 +44,7 @@ boost::asio::awaitable<Result<DirectoryMessage>> Directory::ask_home(DirectoryKe
 }
 
 void Directory::send(const NodeId& to, const DirectoryMessage& message) {
-  core_.send_on_session(to, AppKind::directory, message.encode());
+  core_.send_on_session(to, AppKind::directory, message.encode(), message.body.size());
 }
 
 void Directory::publish(DirectoryKey key) {

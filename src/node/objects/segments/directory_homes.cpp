@@ -3,29 +3,61 @@
 
 #include "base/prng.hpp"
 
+#include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace waggle::node {
 
+// Ranking all partitions anew would cost 4 million steps for each change among 1,000 members.
 bool DirectoryHomes::set_members(std::vector<Member> members) {
   if (members == members_) return false;
-  members_ = std::move(members);
-  ++generation_;
+  constexpr std::uint32_t gone = UINT32_MAX;
+  const std::vector<Member> before = std::exchange(members_, std::move(members));
+  std::vector<std::uint32_t> moved(before.size(), gone);
+  std::vector<std::uint32_t> joined;
+  for (std::uint32_t i = 0; i < members_.size(); ++i) {
+    const auto old = std::ranges::lower_bound(before, members_[i].id, {}, &Member::id);
+    if (old != before.end() && old->id == members_[i].id) {
+      moved[static_cast<std::size_t>(old - before.begin())] = i;
+    } else {
+      joined.push_back(i);
+    }
+  }
+  for (std::size_t partition = 0; partition < partition_count; ++partition) {
+    Partition& entry = partitions_[partition];
+    if (!entry.is_ranked) continue;
+    entry.ranked = {moved[entry.ranked[0]], moved[entry.ranked[1]]};
+    entry.is_ranked = entry.ranked[0] != gone && entry.ranked[1] != gone;
+    if (entry.is_ranked && !joined.empty()) rank(partition, joined);
+  }
   return true;
 }
 
 const DirectoryHomes::Partition& DirectoryHomes::ranked(std::size_t partition) {
   Partition& entry = partitions_[partition];
-  if (std::exchange(entry.generation, generation_) == generation_) return entry;
-  std::array<std::pair<std::uint64_t, std::uint32_t>, 2> best{};
+  if (std::exchange(entry.is_ranked, true)) return entry;
+  std::vector<std::uint32_t> others(members_.size() - 1);
+  std::iota(others.begin(), others.end(), 1U);
+  entry.ranked = {0, 0};
+  rank(partition, others);
+  return entry;
+}
+
+void DirectoryHomes::rank(std::size_t partition, std::span<const std::uint32_t> candidates) {
   const std::uint64_t salt = mix_seed(partition);
-  for (std::uint32_t i = 0; i < members_.size(); ++i) {
-    std::pair score(mix_seed(load_le<std::uint64_t>(members_[i].id.bytes) ^ salt), i);
+  const auto score_of = [&](std::uint32_t i) {
+    return std::pair(mix_seed(load_le<std::uint64_t>(members_[i].id.bytes) ^ salt), i);
+  };
+  std::array<std::uint32_t, 2>& ranked = partitions_[partition].ranked;
+  std::array best{score_of(ranked[0]), score_of(ranked[1])};
+  if (ranked[0] == ranked[1]) best[1].first = 0;
+  for (const std::uint32_t candidate : candidates) {
+    auto score = score_of(candidate);
     if (score > best[0]) std::swap(score, best[0]);
     if (score > best[1]) best[1] = score;
   }
-  entry.ranked = {best[0].second, best[1].second};
-  return entry;
+  ranked = {best[0].second, best[1].second};
 }
 
 std::array<NodeId, 2> DirectoryHomes::of(std::size_t partition) {
@@ -53,8 +85,11 @@ void DirectoryHomes::published(const Batch& batch) {
   for (const std::size_t partition : batch.partitions) partitions_[partition].told = batch.home;
 }
 
-void DirectoryHomes::forget_published() {
-  for (Partition& partition : partitions_) partition.told.reset();
+void DirectoryHomes::forget_next_home(std::uint64_t start) {
+  const Member& home = members_[(start + turn_count_++) % members_.size()];
+  for (Partition& partition : partitions_) {
+    if (partition.told == home) partition.told.reset();
+  }
 }
 
 }  // namespace waggle::node

@@ -9,6 +9,7 @@
 #include <array>
 #include <functional>
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace waggle::node {
@@ -31,10 +32,11 @@ class DirectoryHomes {
   /// A batch takes no further partition beyond this.
   static constexpr std::size_t batch_keys = 8192;
 
-  /// Returns true if they differ from the last ones. @pre members is not empty
+  /// Returns true if they differ from the last ones. @pre members is not empty, and sorted
   bool set_members(std::vector<Member> members);
   /// The home of the partition by rendezvous hashing, then the member that would be next. The same
-  /// twice if there is one member. Costs O(members) once after a change. @pre there are members
+  /// twice if there is one member. Costs O(members) once after either has gone.
+  /// @pre there are members
   [[nodiscard]] std::array<NodeId, 2> of(std::size_t partition);
 
   /// The next keys that their home does not know; nullopt if there are none.
@@ -43,20 +45,24 @@ class DirectoryHomes {
       const KeySource& source, const std::function<bool(const NodeId&)>& is_silent);
   /// Its home has received the batch.
   void published(const Batch& batch);
-  /// All keys are to be published again.
-  void forget_published();
+  /// The keys of the next home in turn are to be published again.
+  /// @param start  any number that differs between nodes, so that their turns do
+  void forget_next_home(std::uint64_t start);
+  [[nodiscard]] std::size_t member_count() const { return members_.size(); }
 
  private:
   struct Partition {
-    std::uint64_t generation = 0;
+    bool is_ranked = false;
     std::array<std::uint32_t, 2> ranked{};  ///< indices of members_
     std::optional<Member> told;
   };
 
   const Partition& ranked(std::size_t partition);
+  /// Lets these members take their places among the two that the partition has.
+  void rank(std::size_t partition, std::span<const std::uint32_t> candidates);
 
   std::vector<Member> members_;
-  std::uint64_t generation_ = 0;
+  std::uint64_t turn_count_ = 0;
   std::vector<Partition> partitions_{partition_count};
 };
 

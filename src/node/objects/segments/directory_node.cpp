@@ -15,8 +15,10 @@ namespace {
 constexpr Duration directory_members_age_max = std::chrono::milliseconds(50);
 /// For so long after a change of members, holders may not have told a new home their keys.
 constexpr Duration directory_settling_time = std::chrono::seconds(10);
-/// Repairs what lost messages and displaced entries have left out.
+/// Repairs what lost messages and displaced entries have left out. The homes take turns.
 constexpr Duration directory_republish_period = std::chrono::minutes(10);
+/// Each turn may need a new session, so the period is longer in a large cluster.
+constexpr Duration directory_turn_time_min = std::chrono::seconds(6);
 
 }  // namespace
 
@@ -35,6 +37,7 @@ DirectoryNode::DirectoryNode(const gossip::Gossip& gossip, const NodeId& self, H
             return member == nullptr ? 0 : std::hash<std::string>()(member->zone);
           }),
       republished_at_(now),
+      swept_at_(now),
       last_id_(first_id) {}
 
 DirectoryNode::CallId DirectoryNode::call(TimePoint now, std::optional<NodeId> to,
@@ -152,10 +155,15 @@ void DirectoryNode::handle_timeout(TimePoint now, TimePoint next_read) {
   expire_calls(now, next_read);
   if (std::erase_if(silent_until_, [now](const auto& entry) { return entry.second <= now; }) > 0)
     is_publishing_ = true;
-  if (now - republished_at_ >= directory_republish_period) {
+  const Duration turn_time =
+      directory_republish_period / static_cast<Duration::rep>(homes_.member_count());
+  if (now - republished_at_ >= std::max(turn_time, directory_turn_time_min)) {
     republished_at_ = now;
-    homes_.forget_published();
+    homes_.forget_next_home(self_.prefix());
     is_publishing_ = true;
+  }
+  if (now - swept_at_ >= directory_republish_period) {
+    swept_at_ = now;
     if (now - changed_at_ > directory_settling_time) forget_foreign_partitions();
   }
   if (is_publishing_ && !batch_) publish_batch(now);
@@ -225,6 +233,8 @@ bool DirectoryNode::is_in_own_zone(const NodeId& node) const {
 void DirectoryNode::refresh_members(TimePoint now) {
   if (refreshed_at_ && now - *refreshed_at_ < directory_members_age_max) return;
   refreshed_at_ = now;
+  if (std::exchange(members_version_, gossip_.members_version()) == gossip_.members_version())
+    return;
   std::vector<DirectoryHomes::Member> members;
   do_all_take_part_ = true;
   for (const NodeId& node : gossip_.registrar_candidates()) {

@@ -112,7 +112,9 @@ class DirectoryNode {
   DirectoryTable table_;
   std::optional<TimePoint> refreshed_at_;
   TimePoint changed_at_{};  ///< of the members
+  std::optional<std::uint64_t> members_version_;
   TimePoint republished_at_;
+  TimePoint swept_at_;
   bool do_all_take_part_ = true;
   bool is_publishing_ = true;
   std::optional<DirectoryHomes::Batch> batch_;  ///< under way

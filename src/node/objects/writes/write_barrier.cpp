@@ -13,6 +13,13 @@ void WriteBarrier::promise(const NodeId& member, TimePoint until) {
   promised = std::max(promised, until);
 }
 
+void WriteBarrier::resume(TimePoint now, const NodeId& member, TimePoint until) {
+  const auto promised = promises_.find(member);
+  if (begun_count_ > 0 && (promised == promises_.end() || promised->second <= now))
+    laggards_.try_emplace(member, Laggard{begun_count_, until, now});
+  promise(member, until);
+}
+
 void WriteBarrier::release(const NodeId& member) {
   promises_.erase(member);
   laggards_.erase(member);
@@ -53,7 +60,12 @@ void WriteBarrier::handle_ack(TimePoint now, const NodeId& from, std::uint64_t c
 }
 
 void WriteBarrier::handle_timeout(TimePoint now) {
-  std::erase_if(promises_, [now](const auto& entry) { return entry.second <= now; });
+  if (now >= sweep_at_) {
+    sweep_at_ = now + std::chrono::seconds(10);
+    const auto ended =
+        std::ranges::remove_if(promises_, [now](const auto& entry) { return entry.second <= now; });
+    promises_.erase(ended.begin(), ended.end());
+  }
   std::erase_if(laggards_, [now](const auto& entry) { return entry.second.until <= now; });
   push_due(now);
   pass(now);

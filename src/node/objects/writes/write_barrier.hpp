@@ -4,6 +4,8 @@
 
 #include "node/objects/writes/write_message.hpp"
 
+#include <boost/container/flat_map.hpp>
+
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -22,6 +24,8 @@ class WriteBarrier {
 
   /// Writes that begin before `until` wait for the member, but not beyond that time.
   void promise(const NodeId& member, TimePoint until);
+  /// As promise(). A member whose promise had ended has missed pushes, and is sent them now.
+  void resume(TimePoint now, const NodeId& member, TimePoint until);
   /// The member has left, and serves nothing.
   void release(const NodeId& member);
   /// Begins to wait for this node's first `count` entries. Cost O(members).
@@ -54,7 +58,8 @@ class WriteBarrier {
   WriterId self_;
   std::size_t page_ids_max_;
   WriteOutbox& outbox_;
-  std::map<NodeId, TimePoint> promises_;
+  boost::container::flat_map<NodeId, TimePoint> promises_;
+  TimePoint sweep_at_{};  ///< of the promises that have ended
   std::map<NodeId, Laggard> laggards_;
   std::deque<NodeId> due_;  ///< beyond the last burst; each acknowledgement lets one go
   std::deque<Wait> waits_;

@@ -42,8 +42,10 @@ WriteSync::WriteSync(Config config, TimePoint now, std::uint64_t unix_ms,
       page_ids_max_(write_ids_within(std::min(config_.payload_bytes_max, MsgLimits().bin_bytes))),
       log_(freshness_, config_.entries_max),
       journal_(now, unix_ms, file.value_or(ByteView())),
+      times_(config_.period_per_member),
       barrier_(log_, config_.writer, page_ids_max_, outbox_),
-      leases_(log_, config_.writer, page_ids_max_ / 2, outbox_) {
+      leases_(log_, times_, config_.writer, page_ids_max_ / 2, outbox_),
+      started_at_(now) {
   has_history_ = file && journal_.replay(*file, log_, freshness_, addresses_);
   if (file && !has_history_) freshness_.raise_floor(std::nullopt, freshness_.mark_time(now));
   may_lack_entries_ = has_history_ && !config_.is_journal_reliable &&
@@ -72,7 +74,34 @@ std::uint64_t WriteSync::write(TimePoint now, std::span<const content::SubjectId
   return written_count_;
 }
 
+void WriteSync::wake(TimePoint now) {
+  if (!is_active_) return;
+  coverage_.recovering_since = now;
+  coverage_.is_waking = !freshness_.has_gap();
+  handle_timeout(now);
+}
+
+void WriteSync::begin_writing(TimePoint now) {
+  if (std::exchange(writing_until_, now + linger_time) > now) return;
+  for (const auto& [member, since] : missing_) barrier_.promise(member, earlier_leases_end());
+  for (const NodeId& member : members_.live) {
+    barrier_.promise(member, earlier_leases_end());
+    // An idle member holds no lease, but the entry must outlive this node.
+    if (leases_.is_listener(member)) barrier_.promise(member, now + times_.of_writer());
+  }
+  leases_.set_use(now, ReadLeases::Use::writing);
+}
+
+ReadLeases::Use WriteSync::use_at(TimePoint now) const {
+  if (is_writing(now)) return ReadLeases::Use::writing;
+  // Only leases from all members at once show that the log is complete.
+  const bool is_catching_up = freshness_.has_gap() || (!has_history_ && !members_.live.empty());
+  const bool is_reading = is_catching_up || freshness_.last_read() > now - linger_time;
+  return is_reading ? ReadLeases::Use::reading : ReadLeases::Use::idle;
+}
+
 void WriteSync::append(TimePoint now, std::span<const content::SubjectId> ids) {
+  if (!ids.empty()) begin_writing(now);
   while (!ids.empty()) {
     const auto part = ids.first(std::min(ids.size(), page_ids_max_));
     learn(now, {{config_.writer, written_count_}, true, {part.begin(), part.end()}});
@@ -100,9 +129,11 @@ void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseRequest& re
   if (!is_active_ || !std::ranges::binary_search(members_.live, from)) handle_timeout(now);
   // A member that has left still asks until its process ends.
   if (!std::ranges::binary_search(members_.live, from)) return;
-  barrier_.promise(from, now + lease_time());
+  leases_.handle_request(from);
+  const Duration time = is_writing(now) ? times_.of_writer() : times_.of_quiet();
+  barrier_.promise(from, now + time);
   const LeaseGrant grant{request.token,
-                         lease_time(),
+                         time,
                          {config_.writer, written_count_},
                          log_.root(),
                          view_,
@@ -115,9 +146,8 @@ void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseRequest& re
 void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseGrant& grant) {
   if (!is_active_ || !std::ranges::binary_search(members_.live, from)) return;
   // It counts on hearing of each write, even before it has asked for a lease.
-  if (grant.is_active) barrier_.promise(from, now + lease_time());
-  leases_.handle_grant(now, from, grant, view_);
-  settle(now);
+  if (grant.is_active && is_writing(now)) barrier_.resume(now, from, now + times_.of_writer());
+  if (leases_.handle_grant(now, from, grant, view_)) settle(now);
 }
 
 void WriteSync::handle(TimePoint now, const NodeId& from, const WritePush& push) {
@@ -163,6 +193,8 @@ void WriteSync::handle_timeout(TimePoint now) {
     due.insert(attempts_.front().second);
   append(now, std::vector(due.begin(), due.end()));
   contact_missing(now);
+  leases_.set_use(now, use_at(now));
+  if (leases_.is_at_rest(now)) return;
   leases_.handle_timeout(now);
   settle(now);
 }
@@ -179,17 +211,20 @@ void WriteSync::begin_recovery(TimePoint now) {
   coverage_ = {content::Coverage::State::recovering, TimePoint::max(), now, members_.has_older};
   freshness_.set_coverage(coverage_);
   barrier_.cancel();
-  // Leases of an earlier run are not on record.
-  for (const auto& [member, since] : missing_) barrier_.promise(member, since + lease_time());
   for (const NodeId& member : members_.live) {
-    barrier_.promise(member, now + lease_time());
+    barrier_.promise(member, now + times_.of_writer());
     leases_.add(now, member);
   }
 }
 
 void WriteSync::refresh_members(TimePoint now) {
+  if (config_.members_version) {
+    const std::uint64_t version = config_.members_version();
+    if (std::exchange(members_version_, version) == version && view_ != 0) return;
+  }
   const std::vector<NodeId> before = std::exchange(members_, config_.members()).live;
   if (view_ != 0 && before == members_.live) return;
+  std::vector<NodeId> joined;
   view_ = mix_seed(config_.self.prefix());
   live_addresses_.clear();
   for (const NodeId& member : members_.live) {
@@ -199,9 +234,10 @@ void WriteSync::refresh_members(TimePoint now) {
     if (std::exchange(addresses_[member], address) != address) journal_.add_member(member, address);
     if (std::ranges::binary_search(before, member)) continue;
     missing_.erase(member);
-    barrier_.promise(member, now + lease_time());
+    joined.push_back(member);
     leases_.add(now, member);
     coverage_.recovering_since = now;
+    coverage_.is_waking = false;
   }
   for (const NodeId& member : before) {
     if (std::ranges::binary_search(members_.live, member)) continue;
@@ -215,6 +251,9 @@ void WriteSync::refresh_members(TimePoint now) {
       leases_.cross_check(now);
     }
   }
+  times_.set_member_count(members_.live.size() + missing_.size() + 1);
+  for (const NodeId& member : joined)
+    barrier_.promise(member, std::max(now + times_.of_writer(), earlier_leases_end()));
 }
 
 void WriteSync::forget(const NodeId& member) {
@@ -232,6 +271,7 @@ void WriteSync::forget_missing(TimePoint now) {
     if (is_forgotten) forget(member);
     return is_forgotten;
   });
+  times_.set_member_count(members_.live.size() + missing_.size() + 1);
   // Nobody is left who could tell what that member wrote during the gap.
   if (forgotten_count > 0 && is_active_ && freshness_.has_gap())
     append(now, std::array{content::attempt_of(content::Subject::everything)});
@@ -272,24 +312,22 @@ void WriteSync::settle(TimePoint now) {
   }
   // A member that was still missing others when it answered may have found them since.
   const bool expects_news = freshness_.has_gap() && missing_.empty() && leases.silent_count == 0 &&
-                            now - coverage_.recovering_since < lease_time_min;
+                            now - coverage_.recovering_since < LeaseTimes::writer_time_min;
   const bool has_majority = members_.live.size() + 1 > missing_.size();
   State state = has_majority && leases.silent_count == 0 ? State::current : State::partial;
   if (is_recovering || expects_news) state = State::recovering;
   if (coverage_.state != State::recovering && state == State::recovering)
     coverage_.recovering_since = now;
-  coverage_ = {state, std::min(leases.until, now + stall_time_min), coverage_.recovering_since,
-               members_.has_older};
+  coverage_.state = state;
+  coverage_.until = std::min(leases.until, now + stall_time_min);
+  coverage_.has_older_members = members_.has_older;
+  coverage_.is_idle = leases_.use() == ReadLeases::Use::idle;
+  coverage_.is_waking = coverage_.is_waking && state == State::recovering;
   coverage_.has_asked_majority = leases.active_count + 1 > missing_.size() + leases.silent_count;
   freshness_.set_coverage(coverage_);
 
   has_rejoined_ = has_rejoined_ || !is_recovering || now - resumed_at_ >= rejoin_time_max;
   if (has_rejoined_) barrier_.begin(now, written_count_);
-}
-
-Duration WriteSync::lease_time() const {
-  const auto count = static_cast<Duration::rep>(members_.live.size() + missing_.size() + 1);
-  return std::max(lease_time_min, lease_time_per_member * count);
 }
 
 std::optional<WriteSend> WriteSync::poll_send() { return take_front(outbox_); }

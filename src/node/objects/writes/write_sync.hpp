@@ -40,9 +40,8 @@ struct WriteMembers {
 class WriteSync {
  public:
   static constexpr Duration tick_period = std::chrono::milliseconds(50);
-  /// A lease lasts the longer of these, which bounds the rate of renewals.
-  static constexpr Duration lease_time_min = std::chrono::seconds(2);
-  static constexpr Duration lease_time_per_member = std::chrono::milliseconds(10);
+  /// A node counts as reading, or as writing, for so long after it last did.
+  static constexpr Duration linger_time = std::chrono::seconds(20);
   /// After so long without an input, others may have stopped waiting for this node.
   static constexpr Duration stall_time_min = std::chrono::seconds(1);
   /// After a start or a stall, writes wait at most so long for this node to find the members.
@@ -66,6 +65,9 @@ class WriteSync {
     bool is_journal_reliable = true;
     /// True if a run may have come and gone since the journal was last written.
     bool may_miss_a_run = false;
+    /// Changes whenever `members` would. Without it, they are read at each input.
+    std::function<std::uint64_t()> members_version{};
+    Duration period_per_member = LeaseTimes::usual_period_per_member;  ///< see LeaseTimes
   };
 
   /// @param file  the journal; nullopt if the node has never written one
@@ -77,6 +79,8 @@ class WriteSync {
   void activate(TimePoint now);
   /// The write may be acknowledged when passed_count() has reached the result. @pre is_active()
   std::uint64_t write(TimePoint now, std::span<const content::SubjectId> ids);
+  /// Due when Freshness::on_wake() reports a read.
+  void wake(TimePoint now);
   void handle_message(TimePoint now, const NodeId& from, const WriteMessage& message);
   void handle_timeout(TimePoint now);
 
@@ -94,9 +98,9 @@ class WriteSync {
                                       std::optional<TimePoint> time);
   /// nullopt for 0, and for a time in the future, as an older release may have stored.
   [[nodiscard]] std::optional<TimePoint> from_disk(TimePoint now, std::uint64_t node_ms) const;
-  /// As WriteJournal::snapshot().
   /// True until the node has made up for what its journal may lack.
   [[nodiscard]] bool may_lack_entries() const { return may_lack_entries_; }
+  /// As WriteJournal::snapshot().
   [[nodiscard]] Bytes snapshot();
 
  private:
@@ -119,7 +123,11 @@ class WriteSync {
   [[nodiscard]] bool is_searching(TimePoint now, const ReadLeases::Summary& leases) const;
   /// Updates the coverage, and lets writes begin.
   void settle(TimePoint now);
-  [[nodiscard]] Duration lease_time() const;
+  [[nodiscard]] bool is_writing(TimePoint now) const { return now < writing_until_; }
+  void begin_writing(TimePoint now);
+  [[nodiscard]] ReadLeases::Use use_at(TimePoint now) const;
+  /// Until then, leases of this node's last run may be in use. They are not on record.
+  [[nodiscard]] TimePoint earlier_leases_end() const { return started_at_ + times_.of_quiet(); }
 
   Config config_;
   std::size_t page_ids_max_;
@@ -127,10 +135,12 @@ class WriteSync {
   WriteLog log_;
   WriteJournal journal_;
   WriteOutbox outbox_;
+  LeaseTimes times_;
   WriteBarrier barrier_;
   ReadLeases leases_;
 
   WriteMembers members_;
+  std::uint64_t members_version_ = 0;
   std::uint64_t view_ = 0;               ///< see LeaseGrant
   std::map<NodeId, TimePoint> missing_;  ///< since when
   WriteJournal::Members addresses_;      ///< of the live and the missing
@@ -141,6 +151,8 @@ class WriteSync {
   std::uint64_t written_count_ = 0;
   std::deque<std::pair<TimePoint, content::SubjectId>> attempts_;  ///< with the time to repeat
   std::deque<content::SubjectId> notices_;
+  TimePoint started_at_;
+  TimePoint writing_until_ = TimePoint::min();
   TimePoint last_input_{};
   TimePoint resumed_at_{};  ///< after the start or the last stall
   content::Coverage coverage_;

@@ -50,6 +50,7 @@ std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor, Journ
       distributor.self(),
       make_writer_id(unix_now_ms(), std::uniform_int_distribution<std::uint64_t>()(random)),
       gossip.app_payload_bytes_max(), [&gossip] { return WriteMembers::of(gossip); }};
+  config.members_version = [&gossip] { return gossip.members_version(); };
   config.is_journal_reliable = false;
   config.may_miss_a_run = may_miss_a_run(journal.path(), distributor.self());
   std::unique_ptr<WriteSync> sync;
@@ -79,6 +80,10 @@ WriteSyncDriver::WriteSyncDriver(StateWriter& writer, boost::asio::any_io_execut
   core_.on_app(AppKind::writes, [this](const NodeId& from, ByteView payload) {
     if (const auto message = decode_write_message(payload))
       sync_->handle_message(steady_now(), from, *message);
+    drain();
+  });
+  sync_->freshness().on_wake([this](TimePoint) {
+    sync_->wake(steady_now());
     drain();
   });
   // A member that has returned may have written, so reads must wait for its lease from now on.

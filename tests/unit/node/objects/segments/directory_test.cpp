@@ -1,11 +1,14 @@
 // The segment directory: one home's answers, and its messages.
+#include "base/prng.hpp"
 #include "content/segments/record.hpp"
+#include "node/objects/segments/directory_homes.hpp"
 #include "node/objects/segments/directory_table.hpp"
 #include "node/objects/segments/holder_queue.hpp"
 #include "unit/identity_of.hpp"
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -149,6 +152,28 @@ TEST_SUITE("node/directory") {
     home.claim(2);
     home.confirm(2, content::Confirmation::written, {});
     CHECK(home.ask().nodes.empty());
+  }
+
+  TEST_CASE("the homes are the two members with the highest scores, whoever came and went") {
+    Prng prng(1);
+    node::DirectoryHomes homes;
+    std::set<NodeId> ids;
+    for (int step = 0; step < 200; ++step) {
+      const NodeId id{{static_cast<std::byte>(prng.below(step < 100 ? 3 : 12))}};
+      if (!ids.insert(id).second && ids.size() > 1) ids.erase(id);
+      if (prng.chance(0.3)) continue;
+      std::vector<node::DirectoryHomes::Member> members;
+      members.reserve(ids.size());
+      for (const NodeId& member : ids) members.push_back({member, prng.below(2)});
+      homes.set_members(members);
+      for (std::size_t partition = 0; partition < 50; partition += 1 + prng.below(2)) {
+        std::vector<NodeId> ranked(ids.begin(), ids.end());
+        std::ranges::sort(ranked, std::greater(), [partition](const NodeId& member) {
+          return mix_seed(load_le<std::uint64_t>(member.bytes) ^ mix_seed(partition));
+        });
+        REQUIRE((homes.of(partition) == std::array{ranked[0], ranked[ranked.size() > 1 ? 1 : 0]}));
+      }
+    }
   }
 
   TEST_CASE("a message has the documented bytes, and no part of it decodes") {

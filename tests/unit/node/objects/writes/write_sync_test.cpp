@@ -22,6 +22,8 @@ struct SyncRig {
   std::set<std::size_t> cut_off;
   std::set<std::size_t> faulty;
   std::optional<std::size_t> left;
+  std::set<std::size_t> idle;  ///< the others read all the time
+  Duration period_per_member;
   bool has_one_address = false;
   bool are_journals_reliable = true;
   bool may_miss_a_run = false;
@@ -31,7 +33,9 @@ struct SyncRig {
   std::size_t message_count = 0;
   content::CachePolicy policy{content::Subject::of_object("b", "k"), std::nullopt};
 
-  explicit SyncRig(std::size_t count = 3) : nodes(count) {
+  explicit SyncRig(std::size_t count = 3,
+                   Duration period = node::LeaseTimes::usual_period_per_member)
+      : nodes(count), period_per_member(period) {
     for (std::size_t index = 0; index < count; ++index) start(index, std::nullopt);
     run_for(3s);
   }
@@ -59,7 +63,9 @@ struct SyncRig {
     node::WriteSync::Config config{id_of(index), ++last_writer, payload_bytes, members};
     config.is_journal_reliable = are_journals_reliable;
     config.may_miss_a_run = may_miss_a_run;
+    config.period_per_member = period_per_member;
     nodes[index] = std::make_unique<node::WriteSync>(std::move(config), now, unix_ms, journal);
+    nodes[index]->freshness().on_wake([this, index](TimePoint at) { nodes[index]->wake(at); });
     nodes[index]->activate(now);
   }
   void deliver(std::size_t from, const node::WriteSend& send) {
@@ -80,7 +86,10 @@ struct SyncRig {
   void run_for(Duration time) {
     for (const TimePoint end = now + time; now < end; deliver_all()) {
       now += node::WriteSync::tick_period;
-      for (const auto& member : nodes) member->handle_timeout(now);
+      for (std::size_t index = 0; index < nodes.size(); ++index) {
+        if (!idle.contains(index)) nodes[index]->freshness().note_read(now, policy.subject);
+        nodes[index]->handle_timeout(now);
+      }
     }
   }
   /// Returns how long it waits. Many other keys come first.
@@ -97,6 +106,17 @@ struct SyncRig {
   std::uint64_t cache(std::size_t index) {
     return nodes[index]->to_disk(now, unix_ms,
                                  nodes[index]->freshness().stamp(now, policy.subject));
+  }
+  /// The verdict of a read that waits for one round trip.
+  Verdict read(std::size_t index, std::uint64_t record) {
+    nodes[index]->freshness().note_read(now, policy.subject);
+    deliver_all();
+    return judge(index, record);
+  }
+  /// Without a read.
+  [[nodiscard]] bool knows_a_write(std::size_t index, std::uint64_t record) const {
+    return nodes[index]->freshness().is_outdated(policy.subject,
+                                                 nodes[index]->from_disk(now, record).value());
   }
   Verdict judge(std::size_t index, std::uint64_t record) {
     const TimePoint at = nodes[index]->from_disk(now, record).value_or(TimePoint::min());
@@ -129,6 +149,81 @@ TEST_SUITE("node/write_sync") {
     cut_off = faulty = {};
     run_for(1s);
     CHECK(judge(2, record) == Verdict::unusable);
+  }
+
+  TEST_CASE_FIXTURE(SyncRig, "idle nodes hold no leases, and the first read takes a round trip") {
+    const auto record = cache(2);
+    idle = {0, 1, 2};
+    run_for(node::WriteSync::linger_time + 3s);
+    message_count = 0;
+    run_for(4 * node::ReadLeases::idle_check_period);
+    CHECK(message_count == 3 * 4 * 2);
+    CHECK(judge(2, record) == Verdict::unusable);
+    SUBCASE("nothing was written") { CHECK(read(2, record) == Verdict::fresh); }
+    SUBCASE("the writer has died since") {
+      CHECK(write(0) == 0s);
+      cut_off = faulty = {0};
+      run_for(2s);
+      CHECK(read(2, record) == Verdict::unusable);
+      CHECK(read(2, cache(2)) == Verdict::fresh);
+    }
+    SUBCASE("a member is silent") {
+      cut_off = {0};
+      CHECK(read(2, record) == Verdict::unusable);
+      CHECK(nodes[2]->freshness().recovery_wait() == content::Freshness::waking_wait_max);
+    }
+  }
+
+  TEST_CASE_FIXTURE(SyncRig, "an idle node learns of a write that it has missed") {
+    const auto record = cache(2);
+    idle = {0, 1, 2};
+    run_for(node::WriteSync::linger_time + 3s);
+    cut_off = {2};
+    CHECK(write(0) <= 2s);
+    SUBCASE("from the writer") {
+      cut_off = {};
+      run_for(500ms);
+    }
+    SUBCASE("from another member") {
+      run_for(node::WriteSync::linger_time);
+      cut_off = {0};
+      run_for(2 * node::ReadLeases::idle_check_period);
+    }
+    CHECK(knows_a_write(2, record));
+  }
+
+  TEST_CASE("a write waits for the long lease of a cut-off reader, also after a restart") {
+    for (const bool restarts : {false, true}) {
+      CAPTURE(restarts);
+      Duration longest{};
+      for (Duration reading = 30s; reading < 45s; reading += 2s) {
+        SyncRig rig(3, 5s);
+        rig.run_for(reading);
+        const auto record = rig.cache(2);
+        rig.cut_off = {2};
+        if (restarts) rig.start(0, rig.nodes[0]->snapshot());
+        longest = std::max(longest, rig.write(0));
+        CHECK(rig.judge(2, record) != Verdict::fresh);
+        CHECK(rig.write(0) == 0s);
+      }
+      CHECK(longest > 12s);
+      CHECK(longest <= 16450ms);
+    }
+  }
+
+  TEST_CASE("a reader that is cut off stops serving long before its leases end") {
+    for (const Duration reading : {1s, 7s, 33s}) {
+      SyncRig rig(40, 500ms);
+      rig.idle = {5};
+      rig.run_for(node::WriteSync::linger_time + 30s);
+      const auto record = rig.cache(5);
+      rig.idle = {};
+      rig.run_for(reading);
+      REQUIRE(rig.judge(5, record) == Verdict::fresh);
+      rig.cut_off = {5};
+      rig.run_for(7s);
+      CHECK(rig.judge(5, record) == Verdict::fallback);
+    }
   }
 
   TEST_CASE_FIXTURE(SyncRig, "records outlast a restart, whatever the wall clock does") {
