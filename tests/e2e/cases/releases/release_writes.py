@@ -1,6 +1,9 @@
 """The log of writes to backed buckets between a release and this tree. Nothing else ends a cached version here."""
 
 from harness.clients.s3_client import path_of
+from harness.history.pauses import PausedScenario
+from harness.history.scenario import Scenario
+from harness.history.verdict import check
 from harness.runner.cases import case, expect_equal
 from harness.servers.objects import BACKED, Store, idle_nodes, s3
 
@@ -61,3 +64,21 @@ def _(context):
         cluster.wait_joined()
         for node in (holder, writer):
             expect_changes(store, node, folder)
+
+
+def add_history_cases(seed, old_count):
+    def programs():
+        needs_release((0, 4, 0), "log of writes")
+        return [builds()[0].waggled] * old_count
+
+    @case(f"seed {seed}: with {old_count} of 3 nodes old, every read sees the acknowledged writes, under faults")
+    def _(context):
+        check(context, Scenario(context, seed, programs()))
+
+    @case(f"seed {seed}: with {old_count} of 3 nodes old, every read sees the acknowledged writes, after pauses")
+    def _(context):
+        check(context, PausedScenario(context, seed, 3, programs=programs()))
+
+
+for number, count in ((3, 1), (4, 1), (7, 2), (8, 2)):
+    add_history_cases(number, count)

@@ -41,9 +41,13 @@ class Disturbance:
 class Scenario:
     """Each of FAULTS is a method that takes the affected node and another one."""
 
-    def __init__(self, context, seed):
-        self.seed, self.disturbances = seed, []
-        self._testbed = Testbed(context, 3, revalidate=revalidate_of(seed), stale_if_error="1h").start()
+    def __init__(self, context, seed, programs=()):
+        """`programs`: the waggled of the first nodes, if it is not this tree's."""
+        self.seed, self.disturbances, self.plan = seed, [], plan_of(seed)
+        self._testbed = Testbed(context, 3, revalidate=revalidate_of(seed), stale_if_error="1h")
+        for node, path in zip(self._testbed.nodes, programs, strict=False):
+            node.waggled = path
+        self._testbed.start()
         self._joiner = self._testbed.cluster.add()
         self.recorder = Recorder(self._testbed)
         self._choices, delays = random.Random(seed), random.Random(seed)
@@ -58,7 +62,7 @@ class Scenario:
         testbed.cache(testbed.clients, QUIET)
         with self._pool, load(self.recorder, self.seed, nodes, nodes):
             self._finish(self._read_quiet(*nodes))
-            for fault in plan_of(self.seed):
+            for fault in self.plan:
                 time.sleep(CALM_SECONDS)
                 getattr(self, fault)(*self._choices.sample(nodes, 2))
                 self._finish(self._tasks)

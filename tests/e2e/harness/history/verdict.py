@@ -1,9 +1,12 @@
 """Judges a Scenario that has run, and explains what went wrong."""
 
 import collections
+import json
+import os
 
+from ..runner.cases import expect
 from .checker import WRITES, Violation, describe, violations
-from .scenario import STORE, plan_of, revalidate_of
+from .scenario import STORE, revalidate_of
 
 EXAMPLES_PER_KIND = 2
 
@@ -45,7 +48,7 @@ def _surroundings(problem, history):
 
 
 def fault_report(scenario):
-    return "\n".join([f"  seed {scenario.seed}, revalidate {revalidate_of(scenario.seed)}: {', '.join(plan_of(scenario.seed))}",
+    return "\n".join([f"  seed {scenario.seed}, revalidate {revalidate_of(scenario.seed)}: {', '.join(scenario.plan)}",
                       *(f"    [{each.begin:.4f}, {each.end:.4f}] {each.target}: {each.what}" for each in scenario.disturbances)])
 
 
@@ -58,3 +61,18 @@ def problem_report(found, history):
         for problem in own[:EXAMPLES_PER_KIND]:
             lines += [str(problem), *_surroundings(problem, history)]
     return "\n  ".join(lines)
+
+
+def check(context, scenario):
+    """Runs the scenario, and fails if its history has problems. The history then stays with the logs."""
+    history = scenario.recorder.history
+    try:
+        scenario.run()
+        found = problems(scenario)
+        expect(not found, problem_report(found, history))
+        expect(any(operation.get("is_hit") for operation in history), "no read came from the cache")
+    except Exception:
+        print(fault_report(scenario))
+        with open(os.path.join(context.scratch.dir("logs"), "history.json"), "w") as file:
+            json.dump(history, file)
+        raise

@@ -45,6 +45,8 @@ def merged(base, changes):
 class Node:
     """One waggled and its directories, which outlive kill and restart."""
 
+    waggled = None  # the path of another build's program
+
     def __init__(self, scratch, name, address, config):
         self._scratch, self.name, self.address = scratch, name, address
         self.home = scratch.dir(name)
@@ -71,7 +73,8 @@ class Node:
                               timeout=30, env=process.program_environment())
 
     def start(self, env=None):
-        self.process = self._scratch.start(self.name, [program("waggled"), "--config", self.config_path], env=env)
+        self.process = self._scratch.start(self.name, [self.waggled or program("waggled"), "--config", self.config_path],
+                                           env=env)
         return self
 
     def _running_or_fail(self):
