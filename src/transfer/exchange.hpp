@@ -553,7 +553,7 @@ class Exchange {
   /// The swarms, and what they and the segment requests have taken. O(sessions + origins).
   [[nodiscard]] Holdings holdings() const;
   /// How busy the node is with uploads, for its probes to tell: 0 = idle, 255 = at least
-  /// limits::upload_blocks_busy blocks wait for their sockets. O(sessions); 0 unless
+  /// limits::upload_blocks_busy blocks wait for their sockets. 0 unless
   /// config.reports_sent_blocks.
   [[nodiscard]] std::uint8_t upload_load() const;
   /// Digests refuted here within limits::tainted_for, ascending: nothing of them streams before

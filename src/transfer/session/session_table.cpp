@@ -23,6 +23,7 @@ void SessionTable::remove(SessionId id) {
   peer->second.erase(id);
   if (peer->second.empty()) by_peer_.erase(peer);
   end_relaying(it->second);
+  unsent_blocks_ -= it->second.unsent_blocks;
   by_id_.erase(id);
   sessions_.erase(it);
 }
@@ -53,12 +54,15 @@ bool SessionTable::take_request(TimePoint now, Session& session, bool continues_
     session.blocks_moved = now;
   }
   ++session.unsent_blocks;
+  ++unsent_blocks_;
   return true;
 }
 
 void SessionTable::block_sent(TimePoint now, Session& session) {
   session.last_used = session.blocks_moved = now;
-  if (session.unsent_blocks > 0) --session.unsent_blocks;
+  if (session.unsent_blocks == 0) return;
+  --session.unsent_blocks;
+  --unsent_blocks_;
 }
 
 void SessionTable::pulls(Session& session, const SwarmTag& tag, ChunkIndex chunk,
@@ -177,9 +181,12 @@ void SessionTable::check_invariants() const {
     for (const SessionId id : ids) WAGGLE_ASSERT(sessions_.at(id).peer == peer);
   }
   WAGGLE_ASSERT(count == sessions_.size() && by_id_.size() == count);
+  std::size_t unsent_blocks = 0;
   for (const auto& [id, session] : sessions_) {
     WAGGLE_ASSERT(session.served.size() <= limits::swarms_max + limits::swarms_max / 16);
+    unsent_blocks += session.unsent_blocks;
   }
+  WAGGLE_ASSERT(unsent_blocks == unsent_blocks_);
 }
 
 }  // namespace waggle::transfer

@@ -87,10 +87,8 @@ class SessionTable {
   [[nodiscard]] const std::map<SessionId, Session>& all() const { return sessions_; }
   /// Unsent blocks of all sessions: 0 = none, 255 = limits::upload_blocks_busy or more.
   [[nodiscard]] std::uint8_t upload_load() const {
-    std::size_t unsent = 0;
-    for (const auto& [id, session] : sessions_) unsent += session.unsent_blocks;
     return static_cast<std::uint8_t>(
-        std::min<std::size_t>(UINT8_MAX, unsent * UINT8_MAX / limits::upload_blocks_busy));
+        std::min<std::size_t>(UINT8_MAX, unsent_blocks_ * UINT8_MAX / limits::upload_blocks_busy));
   }
   /// A block that the other end asks for. @return whether it is to be sent: not while
   /// limits::requests_per_peer_max of them wait for it, nor, when it has nothing to come, while six
@@ -147,6 +145,7 @@ class SessionTable {
   std::vector<std::reference_wrapper<const Session>>
       relaying_;       ///< those with relay_unsent: few of hundreds
   FlowMeter relayed_;  ///< what all sessions have sent
+  std::size_t unsent_blocks_ = 0;  ///< of all sessions
   std::uint64_t relay_drains_ = 0;
   std::uint64_t last_turn_ = 0;
 };
