@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <set>
 
 namespace waggle::objects {
@@ -155,12 +156,9 @@ void Census::announce_change(bool is_synced) {
 void Census::keep_due_questions() {
   std::set<NodeId> due = std::exchange(changed_, {});
   due.insert(context_.self());
-  auto next = reports_.upper_bound(last_in_turn_);
-  for (std::size_t seen = 0, count = 0; seen < reports_.size() && count < census_turns_max;
-       ++seen, ++next) {
-    if (next == reports_.end()) next = reports_.begin();
-    last_in_turn_ = next->first;
-    if (due.insert(last_in_turn_).second) ++count;
+  for (std::size_t seen = 0, count = 0; seen < reports_.size() && count < census_turns_max; ++seen) {
+    const auto position = static_cast<std::ptrdiff_t>(turn_++ % reports_.size());
+    if (due.insert(std::next(reports_.begin(), position)->first).second) ++count;
   }
   std::erase_if(questions_, [&](const auto& entry) {
     return reports_.contains(entry.first) && !due.contains(entry.first);

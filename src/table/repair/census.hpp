@@ -26,7 +26,7 @@ enum class CopyState : std::uint8_t { good, unconfirmed, absent };
 class Census {
  public:
   Census(Context& context, const Roster& roster, const RecordStore& store)
-      : context_(context), roster_(roster), store_(store), last_in_turn_(context.self()) {}
+      : context_(context), roster_(roster), store_(store), turn_(context.self().prefix()) {}
 
   void members_changed(const Roster::Change& change);
   /// Begins a round in which the holders look at their files first. `done` runs when it ends, after
@@ -78,7 +78,8 @@ class Census {
   const RecordStore& store_;
   std::map<NodeId, Report> reports_;
   std::set<NodeId> changed_;  ///< since their last report
-  NodeId last_in_turn_;
+  /// Differs between nodes, which would else all ask the same holders in a round.
+  std::uint64_t turn_;
   std::optional<std::uint64_t> announced_hash_;  ///< of the copies that this node lacks
   TimePoint announce_at_{};
   std::uint64_t round_id_ = 0;
