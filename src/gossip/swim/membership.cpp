@@ -536,7 +536,12 @@ void Membership::step_rejoin(TimePoint now) {
 }
 
 void Membership::ping_hints(std::size_t count) {
+  // All nodes have the same few hints, so one that is a member would answer more as they grow.
+  constexpr std::size_t pingers_max = 32;
+  const std::size_t live = table_.live().size();
   for (const Endpoint& hint : hints_.pick(prng_, count)) {
+    if (hints_.members_at(hint) > 0 && live > pingers_max && prng_.below(live) >= pingers_max)
+      continue;
     outgoing_.push_back({std::nullopt, hint, true, make_ping(std::nullopt)});
   }
 }

@@ -225,6 +225,17 @@ TEST_SUITE("gossip/network") {
     CHECK(packets <= 12);
   }
 
+  TEST_CASE("a seed of many members gets about as many packets as of a few") {
+    Cluster cluster({.nodes = 128, .calls_per_check = 1'000'000, .keep_events = false});
+    cluster.start_all();
+    cluster.run_for(60s);
+    cluster.keep_trace = true;
+    cluster.run_for(120s);
+    const auto to_seed = std::ranges::count(cluster.trace, endpoint_of(0), &Cluster::Sent::to);
+    // 32 members try it in each of the 4 rejoin rounds.
+    CHECK(to_seed - std::ssize(cluster.trace) / 128 < 2 * 32 * 4);
+  }
+
   TEST_CASE("two runs with one seed send the same bytes at the same times, another seed does not") {
     const auto trace_of = [](std::uint64_t seed) {
       Cluster cluster({.nodes = 6, .seed = seed, .loss = 0.02});
