@@ -74,13 +74,25 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
     lookup.query.reach = content::RecordQuery::Reach::node;
     lookup.search = co_await cache_.find(lookup.query);
   }
-  call->has_fallback = lookup.is_kept && config.stale_if_error > Duration::zero();
+  // A cached page that only lacked the node's leases may have them by the time the store fails.
+  const auto& evidence = lookup.search.evidence;
+  const bool may_turn_fresh = is_cached &&
+                              lookup.query.reach == content::RecordQuery::Reach::node && evidence &&
+                              evidence->confirmed > lookup.query.confirmed_after;
+  const bool may_be_stale = lookup.is_kept && config.stale_if_error > Duration::zero();
+  call->has_fallback = may_turn_fresh || may_be_stale;
   co_await ask_store(&lookup);
   if (!std::exchange(call->has_fallback, false) || call->exchange->begun()) co_return;
   freshness_.note_read(steady_now(), lookup.policy.subject);
   co_await await_recovery(lookup.policy.subject, content::Freshness::outage_wait_max);
-  const auto page = co_await stale_.answer(&config, &call->request, lookup.query);
-  if (page) co_return co_await respond_with_page(call, *page);
+  if (may_turn_fresh) {
+    const bool is_answered = co_await serve_cached(&lookup);
+    if (is_answered) co_return;
+  }
+  if (may_be_stale) {
+    const auto page = co_await stale_.answer(&config, &call->request, lookup.query);
+    if (page) co_return co_await respond_with_page(call, *page);
+  }
   co_await ask_store(&lookup);  // for its error, or because it was only slow
 }
 

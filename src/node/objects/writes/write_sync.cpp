@@ -94,8 +94,10 @@ void WriteSync::begin_writing(TimePoint now) {
 
 ReadLeases::Use WriteSync::use_at(TimePoint now) const {
   if (is_writing(now)) return ReadLeases::Use::writing;
-  // Only leases from all members at once show that the log is complete.
-  const bool is_catching_up = freshness_.has_gap() || (!has_history_ && !members_.live.empty());
+  // Only leases from all members at once show that the log is complete. A gap that they have not
+  // closed waits for a missing member.
+  const bool is_catching_up = (freshness_.has_gap() || (!has_history_ && !members_.live.empty())) &&
+                              now - gap_news_at_ < linger_time;
   const bool is_reading = is_catching_up || freshness_.last_read() > now - linger_time;
   return is_reading ? ReadLeases::Use::reading : ReadLeases::Use::idle;
 }
@@ -147,6 +149,7 @@ void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseGrant& gran
   if (!is_active_ || !std::ranges::binary_search(members_.live, from)) return;
   // It counts on hearing of each write, even before it has asked for a lease.
   if (grant.is_active && is_writing(now)) barrier_.resume(now, from, now + times_.of_writer());
+  if (grant.is_witness) gap_news_at_ = now;
   if (leases_.handle_grant(now, from, grant, view_)) settle(now);
 }
 
@@ -205,7 +208,7 @@ void WriteSync::notice_stall(TimePoint now) {
 }
 
 void WriteSync::begin_recovery(TimePoint now) {
-  resumed_at_ = now;
+  resumed_at_ = gap_news_at_ = now;
   has_rejoined_ = false;
   freshness_.set_gap(freshness_.mark_time(now));
   coverage_ = {content::Coverage::State::recovering, TimePoint::max(), now, members_.has_older};
@@ -224,6 +227,7 @@ void WriteSync::refresh_members(TimePoint now) {
   }
   const std::vector<NodeId> before = std::exchange(members_, config_.members()).live;
   if (view_ != 0 && before == members_.live) return;
+  gap_news_at_ = now;
   std::vector<NodeId> joined;
   view_ = mix_seed(config_.self.prefix());
   live_addresses_.clear();

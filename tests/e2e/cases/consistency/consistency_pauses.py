@@ -1,11 +1,12 @@
 """Nodes that neither read nor write a backed bucket hold no leases."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.datasets.meter import Meter
 from harness.history.partition import PartitionTestbed
 from harness.history.pauses import PAUSE_SECONDS
-from harness.history.testbed import DEADLINE
+from harness.history.testbed import DEADLINE, UNAVAILABLE, Testbed, frozen
 from harness.network.counters import ClusterCounter
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
@@ -52,3 +53,21 @@ def _(context):
     meter = Meter(testbed.store)
     expect_equal([client.read(bucket, "changed") for client in clients], [b"new"] * 3, "after the heal")
     expect_equal([request for request in meter.requests() if request.method == "GET"], [], "downloads from the store")
+
+
+@case("after a pause, cached listings and objects outlast an outage that meets a briefly silent member")
+def _(context):
+    testbed = Testbed(context, 3, revalidate="5m").start()
+    clients, bucket = testbed.clients, testbed.bucket
+    clients[0].put(bucket, "kept", b"old")
+    testbed.cache(clients, ["kept"])
+    listed = clients[0].etags(bucket)
+    wait_idle(testbed.nodes)
+    time.sleep(2)  # the last leases end
+    with testbed.outage(UNAVAILABLE), ThreadPoolExecutor(2) as pool:
+        before = len(testbed.relay.requests)
+        with frozen(testbed.nodes[2]):
+            listing, read = pool.submit(clients[0].etags, bucket), pool.submit(clients[1].read, bucket, "kept")
+            wait_for(lambda: len(testbed.relay.requests) >= before + 2, DEADLINE, "the nodes have asked the store")
+        expect_equal(listing.result(), listed, "the listing")
+        expect_equal(read.result(), b"old", "the object")

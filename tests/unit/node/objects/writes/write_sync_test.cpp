@@ -312,6 +312,23 @@ TEST_SUITE("node/write_sync") {
     }
   }
 
+  TEST_CASE("idle nodes whose gap waits for a dead member renew no leases") {
+    SyncRig rig(6);
+    const auto record = rig.cache(0);
+    rig.idle = {0, 1, 2, 3, 4, 5};
+    rig.cut_off = rig.faulty = {5};
+    for (std::size_t index = 0; index < 5; ++index) rig.start(index, rig.nodes[index]->snapshot());
+    rig.run_for(30s);
+    const std::size_t before = rig.message_count;
+    rig.run_for(30s);
+    CHECK(rig.message_count - before < 100);
+    CHECK(rig.nodes[0]->freshness().has_gap());
+    rig.cut_off = rig.faulty = {};
+    rig.run_for(5s);
+    CHECK(!rig.nodes[0]->freshness().has_gap());
+    CHECK(rig.read(0, record) == Verdict::fresh);
+  }
+
   TEST_CASE_FIXTURE(SyncRig, "a member that has left delays no write, although it still asks") {
     left = 2;
     run_for(1s);
