@@ -11,7 +11,7 @@ namespace waggle::transfer {
 OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers,
                                const ChunkSources& sources, FetchTable& fetches,
                                const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                               const RelayTable& relays, std::shared_ptr<OriginWindow> window,
+                               const ArrivingChunks& arriving, std::shared_ptr<OriginWindow> window,
                                Claims& claims, Leases& leases, OutputQueue& out,
                                const SwarmTuning::Slices& tuning)
     : blob_(blob),
@@ -20,7 +20,7 @@ OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers,
       fetches_(fetches),
       upstream_(upstream),
       assembler_(assembler),
-      relays_(relays),
+      arriving_(arriving),
       window_(std::move(window)),
       leases_(leases),
       out_(out),
@@ -36,7 +36,7 @@ std::uint64_t OriginRequests::bytes_of(const SwarmFetch& fetch) const {
 }
 
 bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) const {
-  return relays_.is_flowing(now, ChunkIndex{chunk}, tuning_.relay_gap_max) ||
+  return arriving_.is_flowing(now, ChunkIndex{chunk}, tuning_.relay_gap_max) ||
          is_lease_denied(chunk);
 }
 
@@ -288,7 +288,7 @@ bool OriginRequests::holds_leases(const SwarmFetch& fetch) const {
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
   const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.relay_gap_max;
   if (awaits_peers(now) || sources_.is_named_by_faster(ChunkIndex{run.first}) ||
-      relays_.is_flowing(now, ChunkIndex{run.first}, gap))
+      arriving_.is_flowing(now, ChunkIndex{run.first}, gap))
     return std::nullopt;
   return leases_.acquire(now, leased_blob(), run, is_among_slices());
 }

@@ -15,7 +15,7 @@
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/origin_window.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
@@ -38,7 +38,7 @@ class OriginRequests {
  public:
   OriginRequests(const BlobState& blob, const PeerSet& peers, const ChunkSources& sources,
                  FetchTable& fetches, const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                 const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
+                 const ArrivingChunks& arriving, std::shared_ptr<OriginWindow> window, Claims& claims,
                  Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
   ~OriginRequests() { abandon_all(blob_.ended_at()); }
   OriginRequests(const OriginRequests&) = delete;
@@ -153,7 +153,7 @@ class OriginRequests {
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   ChunkAssembler& assembler_;
-  const RelayTable& relays_;
+  const ArrivingChunks& arriving_;
   const std::shared_ptr<OriginWindow> window_;
   Leases& leases_;
   OutputQueue& out_;

@@ -8,7 +8,7 @@ namespace waggle::transfer {
 
 ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                            const ChunkAssembler& assembler, const TransferProgress& progress,
-                           const RelayTable& relays, const BlameLedger& blame,
+                           const ArrivingChunks& arriving, const BlameLedger& blame,
                            const MidstateList& list, const MulticastChannel& multicast,
                            const RelayTimer& timer, const FeederRelief& relief,
                            const ZoneBorder& border, const SwarmTuning::Sources& tuning)
@@ -16,7 +16,7 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
       peers_(peers),
       assembler_(assembler),
       progress_(progress),
-      relays_(relays),
+      arriving_(arriving),
       blame_(blame),
       list_(list),
       multicast_(multicast),
@@ -37,14 +37,14 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
 
 bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
   // Its attestation shows that the fetcher has sent all of it, and its stripes are still coming.
-  if (relays_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
-      relays_.pending_crec(chunk) != nullptr && relays_.failures().empty())
+  if (arriving_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
+      arriving_.pending_crec(chunk) != nullptr && arriving_.failures().empty())
     return true;
   // A peer that has just completed the blob is useless until its list is here.
   if (partial_wanters().has_slice_readers() && do_holders_serve(now)) return true;
   // A chunk that was wrong here, and that only one peer claims, may have been wrong everywhere.
   return any_peer_has(now, chunk) &&
-         (!relays_.failures().contains(chunk) || peers_.availability().count(chunk) > 1);
+         (!arriving_.failures().contains(chunk) || peers_.availability().count(chunk) > 1);
 }
 
 bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {

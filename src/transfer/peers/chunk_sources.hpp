@@ -8,7 +8,7 @@
 #include "transfer/peers/feeder_relief.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/relay/relay_timer.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
@@ -22,7 +22,7 @@ class ChunkSources {
  public:
   ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                const ChunkAssembler& assembler, const TransferProgress& progress,
-               const RelayTable& relays, const BlameLedger& blame, const MidstateList& list,
+               const ArrivingChunks& arriving, const BlameLedger& blame, const MidstateList& list,
                const MulticastChannel& multicast, const RelayTimer& timer,
                const FeederRelief& relief, const ZoneBorder& border,
                const SwarmTuning::Sources& tuning);
@@ -80,7 +80,7 @@ class ChunkSources {
   const PeerSet& peers_;
   const ChunkAssembler& assembler_;
   const TransferProgress& progress_;
-  const RelayTable& relays_;
+  const ArrivingChunks& arriving_;
   const BlameLedger& blame_;
   const MidstateList& list_;
   const MulticastChannel& multicast_;

@@ -35,7 +35,7 @@ bool BlockGatherer::gather(TimePoint now, const SwarmPeer& peer) {
 }
 
 bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
-  if (!node_.is_cluster_large() || !blob_.may_relay() || !relays_.failures().empty()) return false;
+  if (!node_.is_cluster_large() || !blob_.may_relay() || !relays_.buffers().failures().empty()) return false;
   if (blob_.layout().chunk_bytes() < tuning().gathered_chunk_bytes_min) return false;
   for (const auto& [id, reader] : readers_.all()) {
     const auto next = readers_.next_chunk(reader);
@@ -45,7 +45,7 @@ bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
     const RelayedChunk* arriving = find_in(relays_.arriving(), chunk);
     if (arriving != nullptr) {
       // An overdue one got a few stripes long ago, when this node began to want the blob.
-      if (!arriving->is_gathered && !timer_.is_overdue(now, relays_.download(chunk)->started))
+      if (!arriving->is_gathered && !timer_.is_overdue(now, relays_.buffers().download(chunk)->started))
         continue;
     } else if (!assembler_.is_unassigned(chunk) && !is_lagging) {
       continue;
@@ -60,7 +60,7 @@ bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
       if (blocks_.is_requested(chunk, block, now - tuning().block_hedged_after)) continue;
       if (!blocks_.request(now, peer, chunk, block)) return false;
       RelayedChunk& relayed = *relays_.find_arriving(chunk);
-      if (!std::exchange(relayed.is_gathered, true)) relayed.touched = now;
+      if (!std::exchange(relayed.is_gathered, true)) relays_.touch(now, chunk, relayed);
       relayed.asked.insert(peer.session);
       return true;
     }

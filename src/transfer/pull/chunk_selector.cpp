@@ -16,14 +16,14 @@ namespace waggle::transfer {
 
 ChunkSelector::ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                              const PeerSet& peers, const FetchTable& fetches,
-                             const ChunkAssembler& assembler, const RelayTable& relays,
+                             const ChunkAssembler& assembler, const ArrivingChunks& arriving,
                              const RelayTimer& timer, const ChunkSources& sources, Prng& prng)
     : blob_(blob),
       readers_(readers),
       peers_(peers),
       fetches_(fetches),
       assembler_(assembler),
-      relays_(relays),
+      arriving_(arriving),
       timer_(timer),
       sources_(sources),
       prng_(prng),
@@ -136,8 +136,8 @@ std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const Swar
 
 std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now,
                                                         const SwarmPeer& peer) const {
-  for (const auto& [chunk, failures] : relays_.failures()) {
-    if (relays_.is_pull_only(chunk) && !peers_.availability().is_spreading(chunk) &&
+  for (const auto& [chunk, failures] : arriving_.failures()) {
+    if (arriving_.is_pull_only(chunk) && !peers_.availability().is_spreading(chunk) &&
         assembler_.is_unassigned(chunk) && sources_.may_request(now, peer, chunk))
       return chunk;
   }
@@ -160,7 +160,7 @@ std::optional<ChunkIndex> ChunkSelector::pick_overdue(TimePoint now, const Swarm
   for (auto i = have.find(false); i && *i < end; i = have.find(false, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     if (!sources_.may_request(now, peer, chunk)) continue;
-    if (relays_.arriving().contains(chunk)) continue;  // its gaps are repaired block by block
+    if (arriving_.contains(chunk)) continue;  // its gaps are repaired block by block
     if (downloads.live_sources_of(chunk) + (fetches_.covers(to_value(chunk)) ? 1 : 0) > 1) continue;
     TimePoint since = now;
     for (const SessionId source : downloads.sources_of(chunk)) {

@@ -8,7 +8,7 @@
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/relay/relay_timer.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -24,7 +24,7 @@ class ChunkSelector {
  public:
   ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                 const PeerSet& peers, const FetchTable& fetches, const ChunkAssembler& assembler,
-                const RelayTable& relays, const RelayTimer& timer, const ChunkSources& sources,
+                const ArrivingChunks& arriving, const RelayTimer& timer, const ChunkSources& sources,
                 Prng& prng);
 
   /// Marks the moment at which the first peer could be asked. Must precede has_room().
@@ -59,7 +59,7 @@ class ChunkSelector {
   const PeerSet& peers_;
   const FetchTable& fetches_;
   const ChunkAssembler& assembler_;
-  const RelayTable& relays_;
+  const ArrivingChunks& arriving_;
   const RelayTimer& timer_;
   const ChunkSources& sources_;
   Prng& prng_;

@@ -62,7 +62,7 @@ void HeadAttestation::release_to_readers() {
   if (!signed_ || is_released_ || blob_.has(first)) return;
   const RelayedChunk* relayed = find_in(relays_.arriving(), first);
   if (relayed == nullptr || relayed->stripes.front().received < head_bytes) return;
-  if (relays_.download(first)->submitted) return;  // the driver has taken the buffer
+  if (relays_.buffers().download(first)->submitted) return;  // the driver has taken the buffer
   is_released_ = true;
   out_.emit(HeadReady{blob_.id(), signed_->hash});
 }

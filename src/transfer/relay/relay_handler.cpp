@@ -46,12 +46,12 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
     if (!relays_.begin_arriving(now, chunk, message.stripe_bytes)) return;
     if (fetches_.is_fetching()) fetches_.window().passes(now, blob_.layout().chunk_bytes());
   }
-  const bool is_verifying = relays_.download(chunk)->submitted;
+  const bool is_verifying = relays_.buffers().download(chunk)->submitted;
   if (has_bytes && is_verifying) return;
   RelayedChunk& relayed = *relays_.find_arriving(chunk);
   relayed.attempt = std::max(relayed.attempt, message.attempt);
   if (message.stripe_bytes != relayed.stripe_bytes) relays_.narrow(chunk);
-  if (has_bytes) relayed.touched = now;
+  if (has_bytes) relays_.touch(now, chunk, relayed);
   if (has_bytes && by_multicast) multicast_receiver_.stripe_announced(node, message);
   const std::uint32_t end = std::min(relayed.size, message.offset + message.stripe_bytes);
   for (std::size_t i = message.offset / relayed.stripe_bytes; relayed.stripe_offset(i) < end; ++i) {
@@ -70,15 +70,14 @@ bool RelayHandler::on_crec(TimePoint now, const NodeId& sender, const CrecMessag
   if (!verifier_.check_relayed_crec(now, sender, message)) return false;
   std::vector<RelayBranch> unsent = forwarder_.pass_on(now, message);
   if (blob_.has(chunk) || !blob_.may_relay()) return false;
-  Download* download = relays_.download(chunk);
-  if (download == nullptr) {
-    relays_.keep_early_crec(chunk, {crec, message.blocks, std::move(unsent)});
+  const bool is_taken = relays_.buffers().attest(chunk, crec, message.blocks);
+  if (relays_.buffers().download(chunk) == nullptr) {
+    relays_.keep_early_branches(chunk, std::move(unsent));
     return false;
   }
   RelayedChunk& relayed = *relays_.find_arriving(chunk);
   if (relayed.proof.branches.empty()) relayed.proof.branches = std::move(unsent);
-  if (!download->submitted && !download->crec) {
-    download->crec = crec;
+  if (is_taken) {
     relayed.blocks = message.blocks;
     verifier_.submit(relay_source, chunk);
   }

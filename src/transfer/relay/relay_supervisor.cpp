@@ -46,11 +46,10 @@ void RelaySupervisor::retire(TimePoint now, ChunkIndex chunk) {
   timer_.chunk_finished(now, chunk);
   if (auto entry = relays_.take_arriving(chunk)) {
     // If the relay's download is still there, other bytes than the forwarded ones were verified.
-    const bool sent_verified_bytes = relays_.download(chunk) == nullptr;
+    const bool sent_verified_bytes = relays_.buffers().download(chunk) == nullptr;
     if (blob_.has(chunk) && !blob_.is_proven())
       forwarder_.finish_relayed(now, chunk, std::move(*entry), sent_verified_bytes);
   }
-  relays_.forget_early_crec(chunk);
 }
 
 void RelaySupervisor::tick(TimePoint now) {
@@ -75,8 +74,8 @@ void RelaySupervisor::reset() {
 void RelaySupervisor::expire(TimePoint now) {
   std::vector<ChunkIndex> abandoned;
   relays_.for_each_arriving([&](ChunkIndex chunk, RelayedChunk& relayed) {
-    if (relays_.download(chunk)->submitted) return;
-    if (relays_.is_silent(now, relayed) && !sources_.any_peer_has(now, chunk)) {
+    if (relays_.buffers().download(chunk)->submitted) return;
+    if (relays_.buffers().is_silent(now, chunk) && !sources_.any_peer_has(now, chunk)) {
       abandoned.push_back(chunk);
     } else {
       repairs_.expire(now, chunk, relayed);
@@ -84,7 +83,7 @@ void RelaySupervisor::expire(TimePoint now) {
   });
   for (const ChunkIndex chunk : abandoned) {
     retire(now, chunk);
-    relays_.drop_download(chunk);
+    relays_.buffers().drop_download(chunk);
   }
 }
 

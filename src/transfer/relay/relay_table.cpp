@@ -11,20 +11,9 @@
 
 namespace waggle::transfer {
 
-RelayTable::RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
+RelayTable::RelayTable(const LocalNode& node, const BlobState& blob, ArrivingChunks& buffers,
                        OutputQueue& out, Prng& prng)
-    : blob_(blob), assembler_(assembler), out_(out), prng_(prng), tuning_(node.tuning().relay) {}
-
-const Crec* RelayTable::pending_crec(ChunkIndex chunk) const {
-  if (const EarlyCrec* early = find_in(early_crecs_, chunk)) return &early->crec;
-  const Download* pending = download(chunk);
-  return pending != nullptr && pending->crec ? &*pending->crec : nullptr;
-}
-
-bool RelayTable::is_flowing(TimePoint now, ChunkIndex chunk, Duration gap) const {
-  const RelayedChunk* relayed = find_in(arriving_, chunk);
-  return relayed != nullptr && now - relayed->touched < gap;
-}
+    : blob_(blob), buffers_(buffers), out_(out), prng_(prng), tuning_(node.tuning().relay) {}
 
 bool RelayTable::is_fed_by(SessionId session) const {
   return std::ranges::any_of(arriving_, [&](const auto& entry) {
@@ -32,11 +21,6 @@ bool RelayTable::is_fed_by(SessionId session) const {
       return stripe.feeder(session) != nullptr;
     });
   });
-}
-
-bool RelayTable::is_pull_only(ChunkIndex chunk) const {
-  const unsigned* failures = find_in(failures_, chunk);
-  return failures != nullptr && *failures >= tuning_.failures_max;
 }
 
 RelayedChunk* RelayTable::target_of(SessionId session, const BlockFrame& frame) {
@@ -55,7 +39,7 @@ std::vector<std::pair<ChunkIndex, RelayedChunk*>> RelayTable::forwardable(bool w
   std::vector<std::pair<ChunkIndex, RelayedChunk*>> chunks;
   for (RelayedChunks* each : {&arriving_, &departing_}) {
     for (auto& [chunk, relayed] : *each) {
-      const Download* buffer = assembler_.find(relayed.source, chunk);
+      const Download* buffer = relayed.source == relay_source ? buffers_.download(chunk) : nullptr;
       if (buffer == nullptr || !buffer->submitted) chunks.emplace_back(chunk, &relayed);
     }
   }
@@ -74,18 +58,12 @@ RelayedChunk RelayTable::new_entry(ChunkIndex chunk, std::uint32_t stripe_bytes)
 }
 
 bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes) {
-  if (is_pull_only(chunk)) return false;
-  // Some buffers are reserved for what this node requests itself.
-  const std::uint64_t needed = assembler_.node_buffered_bytes() + blob_.layout().chunk_size(chunk);
-  if (needed > tuning_.buffer_bytes_max) return false;
+  if (!buffers_.begin(now, chunk, stripe_bytes)) return false;
   RelayedChunk& relayed = arriving_.emplace(chunk, new_entry(chunk, stripe_bytes)).first->second;
   relayed.source = relay_source;
-  Download& started = start_download(now, chunk);
-  if (auto early = early_crecs_.extract(chunk)) {
-    relayed.proof.branches = std::move(early.mapped().unsent);
-    relayed.blocks = std::move(early.mapped().blocks);
-    started.crec = early.mapped().crec;
-  }
+  relayed.touched = now;
+  relayed.blocks = buffers_.block_hashes(chunk);
+  if (auto early = early_branches_.extract(chunk)) relayed.proof.branches = std::move(early.mapped());
   return true;
 }
 
@@ -93,7 +71,7 @@ RelayedChunk* RelayTable::narrow(ChunkIndex chunk) {
   RelayedChunk* relayed = find_in(arriving_, chunk);
   if (relayed == nullptr || !relayed->is_wide()) return relayed;
   relayed->narrow();
-  Download* buffer = download(chunk);
+  Download* buffer = buffers_.download(chunk);
   if (buffer == nullptr) return relayed;  // it has just failed, and begins again
   buffer->set_unit(block_bytes);
   buffer->next_block = static_cast<std::uint32_t>(relayed->stripes.size());
@@ -103,34 +81,27 @@ RelayedChunk* RelayTable::narrow(ChunkIndex chunk) {
   return relayed;
 }
 
-Download& RelayTable::start_download(TimePoint now, ChunkIndex chunk) {
-  RelayedChunk& relayed = arriving_.at(chunk);
-  relayed.touched = now;
-  Download& started = assembler_.start(now, relay_source, NodeId{}, chunk, TimePoint::max());
-  started.set_unit(relayed.stripe_bytes);
-  started.next_block = static_cast<std::uint32_t>(relayed.stripes.size());
-  return started;
-}
-
 bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t index) {
   RelayedChunk& relayed = arriving_.at(chunk);
   relayed.stripes[index].is_overdue = false;
-  if (assembler_.add_block(relay_source, chunk, relayed.stripe_offset(index),
-                           relayed.stripe_length(index)) != Downloads::Block::complete)
+  if (!buffers_.add(chunk, relayed.stripe_offset(index), relayed.stripe_length(index)))
     return false;
   relayed.repair.reset();
-  relayed.touched = now;
+  touch(now, chunk, relayed);
   return true;
 }
 
 void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
   RelayedChunk* earlier = find_in(arriving_, chunk);
-  if (earlier == nullptr || earlier->attempt >= attempt || download(chunk)->submitted) return;
+  if (earlier == nullptr || earlier->attempt >= attempt || buffers_.download(chunk)->submitted) return;
   arriving_.erase(chunk);
-  assembler_.drop(relay_source, chunk);
+  buffers_.end(chunk);
+  buffers_.drop_download(chunk);
 }
 
 std::optional<RelayedChunk> RelayTable::take_arriving(ChunkIndex chunk) {
+  buffers_.end(chunk);
+  early_branches_.erase(chunk);
   auto entry = arriving_.extract(chunk);
   if (!entry) return std::nullopt;
   entry.mapped().repair.reset();
@@ -174,20 +145,14 @@ RelayedChunk& RelayTable::store(TimePoint now, ChunkIndex chunk, RelayedChunk re
   return stored_.emplace(chunk, std::move(relayed)).first->second;
 }
 
-void RelayTable::keep_early_crec(ChunkIndex chunk, EarlyCrec early) {
-  if (early_crecs_.size() < limits::relay_early_crecs_max)
-    early_crecs_.try_emplace(chunk, std::move(early));
-}
-
-void RelayTable::count_failure(ChunkIndex chunk, bool are_blocks_known) {
-  unsigned& failures = failures_[chunk];
-  failures = are_blocks_known ? failures + 1 : tuning_.failures_max;
+void RelayTable::keep_early_branches(ChunkIndex chunk, std::vector<RelayBranch> unsent) {
+  if (buffers_.pending_crec(chunk) != nullptr) early_branches_.try_emplace(chunk, std::move(unsent));
 }
 
 void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,
                               bool request_all_missing, bool crec_wanted) {
   RelayedChunk& relayed = *narrow(chunk);
-  const Download& buffer = *download(chunk);
+  const Download& buffer = *buffers_.download(chunk);
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     const RelayStripe& stripe = relayed.stripes[i];
     // A request at offset 0 brings the attestation. If only that is missing, one byte is enough.
@@ -230,14 +195,14 @@ void RelayTable::reset() {
   arriving_.clear();
   departing_.clear();
   stored_.clear();
-  early_crecs_.clear();
-  failures_.clear();
+  early_branches_.clear();
+  buffers_.reset();
   first_departed_.reset();
 }
 
 void RelayTable::check_invariants() const {
-  for (const auto& [chunk, relayed] : arriving_) WAGGLE_ASSERT(download(chunk) != nullptr);
-  WAGGLE_ASSERT(early_crecs_.size() <= limits::relay_early_crecs_max);
+  for (const auto& [chunk, relayed] : arriving_) WAGGLE_ASSERT(buffers_.contains(chunk));
+  buffers_.check_invariants();
 }
 
 }  // namespace waggle::transfer

@@ -6,8 +6,8 @@
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -25,21 +25,16 @@ namespace waggle::transfer {
 
 using RelayedChunks = std::map<ChunkIndex, RelayedChunk>;
 
-/// A relayed attestation of a chunk whose first stripe has not come yet.
-struct EarlyCrec {
-  Crec crec;
-  std::vector<ChunkHash> blocks;    ///< the block hashes that it attests
-  std::vector<RelayBranch> unsent;  ///< branches on which no hop could be reached
-};
-
 /// A chunk is `arriving` while its stripes come from peers, `departing` while this node fetches it
 /// from the origin, and `stored` once it is verified but not yet sent to everybody.
 class RelayTable {
  public:
-  RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
+  RelayTable(const LocalNode& node, const BlobState& blob, ArrivingChunks& buffers,
              OutputQueue& out, Prng& prng);
 
-  /// Each has a download from relay_source.
+  [[nodiscard]] const ArrivingChunks& buffers() const { return buffers_; }
+  [[nodiscard]] ArrivingChunks& buffers() { return buffers_; }
+  /// Each is in buffers().
   [[nodiscard]] const RelayedChunks& arriving() const { return arriving_; }
   [[nodiscard]] const RelayedChunks& departing() const { return departing_; }
   [[nodiscard]] const RelayedChunks& stored() const { return stored_; }
@@ -55,25 +50,8 @@ class RelayTable {
   void for_each_departing(const auto& visit) {
     for (auto& [chunk, relayed] : departing_) visit(chunk, relayed);
   }
-  /// The download of an arriving chunk, or nullptr.
-  [[nodiscard]] const Download* download(ChunkIndex chunk) const {
-    return std::as_const(assembler_).find(relay_source, chunk);
-  }
-  Download* download(ChunkIndex chunk) { return assembler_.find(relay_source, chunk); }
-  /// The attestation of a chunk that is on its way, or nullptr.
-  [[nodiscard]] const Crec* pending_crec(ChunkIndex chunk) const;
-  /// True if the chunk is arriving and its last frame is younger than `gap`.
-  [[nodiscard]] bool is_flowing(TimePoint now, ChunkIndex chunk, Duration gap) const;
   /// True if the session has announced a stripe of an arriving chunk.
   [[nodiscard]] bool is_fed_by(SessionId session) const;
-  /// How often each chunk failed verification after it came in stripes.
-  [[nodiscard]] const std::map<ChunkIndex, unsigned>& failures() const { return failures_; }
-  /// True if the chunk failed too often: it is only accepted whole and by request.
-  [[nodiscard]] bool is_pull_only(ChunkIndex chunk) const;
-  /// True if no byte of an arriving chunk has come for so long that it may be abandoned.
-  [[nodiscard]] bool is_silent(TimePoint now, const RelayedChunk& relayed) const {
-    return now - relayed.touched >= tuning_.abandoned_after;
-  }
   /// The arriving chunk that the frame fits, if the session may send that stripe; else nullptr.
   [[nodiscard]] RelayedChunk* target_of(SessionId session, const BlockFrame& frame);
   /// The chunks whose bytes can be forwarded from their buffers, and optionally the stored ones. A
@@ -88,16 +66,18 @@ class RelayTable {
   bool begin_arriving(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes = block_bytes);
   /// As find_arriving(), after RelayedChunk::narrow().
   RelayedChunk* narrow(ChunkIndex chunk);
-  /// Starts the download of an arriving chunk. Its blocks count as requested.
-  Download& start_download(TimePoint now, ChunkIndex chunk);
+  /// A byte of an arriving chunk has come, or is about to.
+  void touch(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
+    relayed.touched = now;
+    buffers_.touch(now, chunk);
+  }
   /// A stripe of an arriving chunk is complete. Returns true if it was the last one.
   bool complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t index);
   /// Drops what an earlier claimant sent of the chunk. The node that took the extent over fetches
   /// it anew; the old bytes may be wrong, and their attestation may never come.
   void drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt);
-  /// Removes an arriving chunk and ends its repair. Its download stays until drop_download().
+  /// Removes an arriving chunk and ends its repair. See ArrivingChunks::end.
   [[nodiscard]] std::optional<RelayedChunk> take_arriving(ChunkIndex chunk);
-  void drop_download(ChunkIndex chunk) { assembler_.drop(relay_source, chunk); }
 
   RelayedChunk& begin_departing(ChunkIndex chunk, std::uint32_t stripe_bytes) {
     return departing_[chunk] = new_entry(chunk, stripe_bytes);
@@ -130,11 +110,9 @@ class RelayTable {
     }
   }
 
-  void keep_early_crec(ChunkIndex chunk, EarlyCrec early);
-  void forget_early_crec(ChunkIndex chunk) { early_crecs_.erase(chunk); }
-  /// @param are_blocks_known  false if the wrong blocks cannot be identified: the chunk becomes
-  /// pull-only at once
-  void count_failure(ChunkIndex chunk, bool are_blocks_known);
+  /// Keeps the branches of an attestation that has come before the first stripe, and on which no
+  /// hop could be reached.
+  void keep_early_branches(ChunkIndex chunk, std::vector<RelayBranch> unsent);
   /// Requests missing stripes of an arriving chunk. No repair starts if nothing can be requested.
   /// @param request_all_missing  else only the stripes that nobody will send unasked
   void start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,
@@ -149,7 +127,7 @@ class RelayTable {
  private:
   [[nodiscard]] bool has_expired(TimePoint now, const RelayedChunk& stored) const;
   const BlobState& blob_;
-  ChunkAssembler& assembler_;
+  ArrivingChunks& buffers_;
   OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Relay& tuning_;
@@ -157,8 +135,7 @@ class RelayTable {
   RelayedChunks arriving_;
   RelayedChunks departing_;
   RelayedChunks stored_;
-  std::map<ChunkIndex, EarlyCrec> early_crecs_;
-  std::map<ChunkIndex, unsigned> failures_;
+  std::map<ChunkIndex, std::vector<RelayBranch>> early_branches_;
   std::optional<TimePoint> first_departed_;
 };
 

@@ -76,7 +76,7 @@ Duration RelayTimer::grace(TimePoint now) const {
 }
 
 bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
-  if (relays_.failures().contains(chunk) || !blob_.may_relay()) return false;
+  if (relays_.buffers().failures().contains(chunk) || !blob_.may_relay()) return false;
   if (candidates_.is_following() && !last_stripe_) return false;
   // See peer_counted().
   if (blob_.is_provisional() && !readers_.are_partial() && now - blob_.began() < beat() / 5)

@@ -41,7 +41,7 @@ void RepairScheduler::schedule(TimePoint now) {
     const bool request_all_missing =
         is_starved || now - relayed.touched >= grace || timer_.is_multicast_over(now, relayed);
     if (relayed.repair || (!request_all_missing && !relayed.is_overdue())) return;
-    if (relays_.download(chunk)->submitted) return;
+    if (relays_.buffers().download(chunk)->submitted) return;
     if (multicast_receiver_.request_lost(now, chunk, relayed)) return;
     start(now, chunk, relayed, request_all_missing);
     if (relayed.repair) ++running;
@@ -93,7 +93,7 @@ void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relay
                 [&](const SwarmPeer* peer) { return relayed.awaited.contains(peer->session); });
   if (able.empty()) return;
   const bool by_multicast = relayed.is_from_group();  // what the group lost may be lost for all
-  const auto& crec = relays_.download(chunk)->crec;
+  const auto& crec = relays_.buffers().download(chunk)->crec;
   const SwarmPeer* signer = crec ? peers_.find(crec->signer.node_id()) : nullptr;
   if (signer != nullptr && !by_multicast && able.size() > 1) {
     // The signer supplies only the blocks that a few nodes get on behalf of all others. Everything

@@ -94,7 +94,7 @@ bool StripeReceiver::take_frame(TimePoint now, SessionId session, const BlockFra
       out_.stats().duplicate_blocks += (frame.length + block_bytes - 1) / block_bytes;
     return false;
   }
-  relayed->touched = now;
+  relays_.touch(now, chunk, *relayed);
   timer_.stripe_seen(now);
   if (!is_kept_ahead) {
     stripe.extend(within + frame.length, length);
@@ -133,7 +133,7 @@ std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId
       continue;
     }
     is_wanted = true;
-    relayed->touched = now;
+    relays_.touch(now, chunk, *relayed);
     progress_.block_arrived(now, chunk);
     place.skip = stripe.received - within;
     stripe.is_mixed = stripe.is_mixed || stripe.sender;
@@ -160,7 +160,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
     return std::nullopt;
   std::optional<BlockBuffer> place;
   if (extends_stripe(*relayed, frame)) {
-    relayed->touched = now;
+    relays_.touch(now, chunk, *relayed);
     progress_.block_arrived(now, chunk);
     RelayStripe& stripe = relayed->stripes[index];
     // The bytes that are already here stay untouched: they may be on their way out.
@@ -176,7 +176,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
 }
 
 bool StripeReceiver::extends_stripe(const RelayedChunk& relayed, const BlockFrame& frame) const {
-  const Download& download = *relays_.download(frame.chunk);
+  const Download& download = *relays_.buffers().download(frame.chunk);
   const std::size_t index = frame.offset / relayed.stripe_bytes;
   const std::uint32_t within = frame.offset % relayed.stripe_bytes;
   const std::uint32_t received = relayed.stripes[index].received;

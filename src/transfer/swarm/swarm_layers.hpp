@@ -80,6 +80,7 @@ struct StateLayer {
   HeldClaims held;
   ChunkAssembler assembler;
   TransferProgress progress;
+  ArrivingChunks arriving;
   RelayTable relays;
   PrefetchPause pause;
   LayerPrefetch prefetch;

@@ -56,7 +56,7 @@ std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex ch
     return std::nullopt;
   for (; walk.chunk < index; ++walk.chunk) {
     const OwnCrec* own = crec(ChunkIndex{walk.chunk});
-    const Crec* step = own != nullptr ? &own->crec : relays_.pending_crec(ChunkIndex{walk.chunk});
+    const Crec* step = own != nullptr ? &own->crec : relays_.buffers().pending_crec(ChunkIndex{walk.chunk});
     if (step == nullptr || !step->link || step->link->begin != walk.state) break;
     walk.state = step->link->end;
   }
@@ -82,7 +82,7 @@ bool ChunkVerifier::awaits_link(ChunkIndex chunk) const {
   if (!walk) return false;
   const ChunkIndex gap{walk->chunk};
   return to_value(chunk) - walk->chunk <= node_.tuning().prover.links_awaited_max && gap != chunk &&
-         !blob_.has(gap) && relays_.pending_crec(gap) == nullptr;
+         !blob_.has(gap) && relays_.buffers().pending_crec(gap) == nullptr;
 }
 
 HashMark ChunkVerifier::mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const {
@@ -163,14 +163,14 @@ void ChunkVerifier::submit_waiting() {
 
 void ChunkVerifier::link_arrived() {
   for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
-    if (relays_.download(chunk) != nullptr) submit(relay_source, chunk);
+    if (relays_.buffers().download(chunk) != nullptr) submit(relay_source, chunk);
     if (bool* again = find_in(awaiting_links_, chunk)) *again = is_old;
   }
 }
 
 void ChunkVerifier::stop_awaiting_links() {
   for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
-    if (relays_.download(chunk) == nullptr) continue;
+    if (relays_.buffers().download(chunk) == nullptr) continue;
     if (is_old) {
       hand_over(relay_source, chunk, false);
     } else {
@@ -235,7 +235,7 @@ void ChunkVerifier::blame_sender(TimePoint now, ChunkIndex chunk, const Download
 }
 
 void ChunkVerifier::dispute_pending(ChunkIndex chunk) {
-  const Crec* pending = blob_.is_proven() ? nullptr : relays_.pending_crec(chunk);
+  const Crec* pending = blob_.is_proven() ? nullptr : relays_.buffers().pending_crec(chunk);
   if (pending == nullptr || !pending->link) return;
   const OwnCrec* own = crec(chunk);
   if (own == nullptr || own->crec.link != pending->link) blame_.dispute(chunk, *pending);

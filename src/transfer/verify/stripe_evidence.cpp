@@ -24,8 +24,8 @@ bool StripeEvidence::chunk_failed(TimePoint now, ChunkIndex chunk, const Downloa
                               truth.size() == blocks.size() &&
                               chunk_hash(truth) == download.crec->hash;
   if (is_truth_known) set_truth(now, chunk, truth, std::nullopt);
-  relays_.count_failure(chunk, is_truth_known);
-  if (relays_.is_pull_only(chunk) || bans_.is_banned(now, download.crec->signer.node_id()))
+  relays_.buffers().count_failure(chunk, is_truth_known);
+  if (relays_.buffers().is_pull_only(chunk) || bans_.is_banned(now, download.crec->signer.node_id()))
     return false;
   replace_wrong_blocks(now, chunk, *download.crec, blocks);
   return true;
@@ -34,7 +34,8 @@ bool StripeEvidence::chunk_failed(TimePoint now, ChunkIndex chunk, const Downloa
 void StripeEvidence::replace_wrong_blocks(TimePoint now, ChunkIndex chunk, const Crec& crec,
                                           std::span<const ChunkHash> blocks) {
   RelayedChunk& relayed = *relays_.find_arriving(chunk);
-  Download& again = relays_.start_download(now, chunk);
+  relayed.touched = now;
+  Download& again = relays_.buffers().restart(now, chunk, relayed.stripe_bytes);
   again.crec = crec;
   const NodeId signer = crec.signer.node_id();
   for (std::size_t i = 0; i < blocks.size(); ++i) {

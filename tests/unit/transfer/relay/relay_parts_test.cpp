@@ -16,20 +16,19 @@ TEST_SUITE("transfer/relay_table") {
     SwarmRig rig;
     RelayTable& relays = rig.state.relays;
     const CrecMessage message = rig.crec_from(2, 5);
-    relays.keep_early_crec(ChunkIndex{5},
-                           {{message.hash, message.signer, message.signature}, message.blocks, {}});
+    relays.buffers().attest(ChunkIndex{5}, crec_of(message), message.blocks);
     REQUIRE(relays.begin_arriving(rig.now, ChunkIndex{5}));
-    CHECK(relays.download(ChunkIndex{5})->crec.value().hash == message.hash);
+    CHECK(relays.buffers().download(ChunkIndex{5})->crec.value().hash == message.hash);
     CHECK(relays.arriving().at(ChunkIndex{5}).blocks == message.blocks);
   }
 
   TEST_CASE("a chunk is pull-only after four failures, or after one without known blocks") {
     SwarmRig rig;
     RelayTable& relays = rig.state.relays;
-    for (int i = 0; i < 3; ++i) relays.count_failure(ChunkIndex{5}, true);
-    CHECK(!relays.is_pull_only(ChunkIndex{5}));
-    relays.count_failure(ChunkIndex{5}, true);
-    relays.count_failure(ChunkIndex{6}, false);
+    for (int i = 0; i < 3; ++i) relays.buffers().count_failure(ChunkIndex{5}, true);
+    CHECK(!relays.buffers().is_pull_only(ChunkIndex{5}));
+    relays.buffers().count_failure(ChunkIndex{5}, true);
+    relays.buffers().count_failure(ChunkIndex{6}, false);
     CHECK(!relays.begin_arriving(rig.now, ChunkIndex{5}));
     CHECK(!relays.begin_arriving(rig.now, ChunkIndex{6}));
   }
@@ -289,7 +288,7 @@ TEST_SUITE("transfer/stripe_receiver") {
     CHECK(!stripes.on_repair(rig.now, SessionId{3}, block));
     rig.state.relays.find_arriving(ChunkIndex{5})->asked.insert(SessionId{3});
     CHECK(stripes.on_repair(rig.now, SessionId{3}, block).value().skip == frame_bytes);
-    CHECK(rig.state.relays.download(ChunkIndex{5})->received.test(0));
+    CHECK(rig.state.relays.buffers().download(ChunkIndex{5})->received.test(0));
   }
 }
 
