@@ -155,6 +155,8 @@ inline constexpr std::uint64_t extent_bytes_min = 4 * MiB;  ///< of the last one
 inline constexpr std::size_t chunks_per_blob_max = 1U << 20U;
 inline constexpr std::uint64_t block_bytes = 64 * KiB;        ///< unit of a pull request
 inline constexpr std::uint64_t relay_frame_bytes = 16 * KiB;  ///< passed on as it arrives
+/// Of a set of cells in a message. A download has a few dozen; the rest of a set is left out.
+inline constexpr std::size_t cell_spans_max = 4096;
 inline constexpr std::size_t relay_hops_max = 1023;  ///< that one stripe goes to: others pull
 inline constexpr std::size_t relay_evidence_max =
     16;  ///< wrong relayed chunks that a swarm remembers: of further ones nobody is convicted

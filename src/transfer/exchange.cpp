@@ -80,6 +80,8 @@ struct Exchange::Impl {
   void maintain_sessions(TimePoint now);
   void make_room_for_sessions(TimePoint now);
   void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
+  /// Tells the sending side of the scheduler, which also serves blobs without a swarm.
+  void dispatch_to_sender(TimePoint now, SessionId id, const SessionMessage& message);
 
   const ExchangeConfig config;
   Claims claims;
@@ -127,6 +129,7 @@ void Exchange::Impl::settle_woken(TimePoint now) {
     destroy_ended();
     segments.settle(now);
   } while (drain_claims(now) || context.bans.has_unapplied() || swarms.has_woken());
+  context.offers.settle(now);
 }
 
 void Exchange::Impl::update_waves(TimePoint now) {
@@ -136,6 +139,7 @@ void Exchange::Impl::update_waves(TimePoint now) {
     context.waves.update(now, activity);
   }
   if (!context.board.take_changed()) return;
+  context.offers.members_changed();
   for (const auto& [id, swarm] : swarms.wake_all()) swarm->members_changed();
 }
 
@@ -248,8 +252,28 @@ void Exchange::Impl::close_idle_swarms(TimePoint now) {
   if (swarms.has_woken()) settle(now);
 }
 
+void Exchange::Impl::dispatch_to_sender(TimePoint now, SessionId id,
+                                        const SessionMessage& message) {
+  Session& session = *context.sessions.find(id);
+  if (const auto* take = std::get_if<TakeMessage>(&message)) {
+    context.offers.handle(now, id, *take);
+  } else if (const auto* close = std::get_if<CloseMessage>(&message)) {
+    context.offers.taker_left(close->tag, id);
+  } else if (const auto* need = std::get_if<NeedMessage>(&message)) {
+    const Swarm* swarm = swarms.find(swarms.id_of(need->tag));
+    const auto served = session.served.use(need->tag);
+    const std::uint64_t* size = served ? find_in(context.complete, *served) : nullptr;
+    if (size != nullptr) context.offers.serve_cached(need->tag, *served, *size);
+    if (size != nullptr ||
+        (swarm != nullptr && swarm->state().peers.on_session(id, session.peer) != nullptr))
+      context.offers.handle(now, id, *need);
+  }
+}
+
 void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage& message) {
   const NodeId node = context.sessions.find(id)->peer;
+  dispatch_to_sender(now, id, message);
+  if (std::holds_alternative<TakeMessage>(message)) return;
   std::visit(
       [&](const auto& m) {
         using Message = std::decay_t<decltype(m)>;
@@ -287,6 +311,8 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
           swarm->handle(now, id, node, message);
         } else if constexpr (is_serving) {
           server.handle(now, id, m);
+        } else if constexpr (std::is_same_v<Message, OfferMessage>) {
+          context.out.send(id, TakeMessage{m.tag, m.serial});
         }
       },
       message);
@@ -513,6 +539,7 @@ void Exchange::session_closed(TimePoint now, SessionId session) {
   const Session* found = impl_->context.sessions.find(session);
   if (found == nullptr) return;
   const NodeId peer = found->peer;
+  impl_->context.offers.session_closed(session);
   impl_->context.sessions.remove(session);
   for (const auto& [id, swarm] : impl_->swarms.wake_all())
     swarm->session_closed(now, session, peer);
@@ -593,7 +620,7 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
       impl_->context.waves.test().handle(now, session, frame);
     return std::nullopt;
   }
-  if (!frame.relayed) entry->answered_at = now;
+  if (!frame.relayed || impl_->context.node.view().uses_offers()) entry->answered_at = now;
   if (entry->is_far) impl_->context.out.stats().cross_zone_bytes += frame.length;
   impl_->context.zone_probe.received(frame.length);
   Swarm* swarm = impl_->wake(frame.tag);
@@ -631,6 +658,7 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
   impl_->context.waves.sent(now, found->peer, length);
+  if (impl_->context.offers.piece_sent(now, session)) return impl_->context.offers.settle(now);
   if (session != group_session || !was_full || !found->has_relay_room()) return;
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->resume_relays(now);
 }
@@ -644,6 +672,7 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
     const Duration interval = impl_->config.tuning.precedence.trickle_interval;
     if (paused != nullptr && now - paused->last_progress < interval) return turn.value_or(0);
   }
+  if (own != nullptr && own->blob().uses_offers()) return std::nullopt;
   // A reader's ranges bound what is fetched, and a slow node that wants them too must not set its
   // pace.
   if (own != nullptr && own->state().readers.are_slicing()) return std::nullopt;
@@ -711,7 +740,7 @@ void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes,
 
 void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
   Swarm* found = impl_->wake(fetch);
-  if (found != nullptr) found->publisher().bytes_fetched(now, fetch, chunk, filled);
+  if (found != nullptr) found->fetch_bytes(now, fetch, chunk, filled);
   impl_->settle_soon(now, found);
 }
 
@@ -792,6 +821,7 @@ void Exchange::blob_gone(TimePoint now, const Digest& digest) {
     if (swarm->blob().digest() == digest && swarm->blob().is_committed())
       impl_->swarms.wake(id)->close(now);
   }
+  impl_->context.offers.blob_gone(digest);
   impl_->settle(now);
 }
 
@@ -806,6 +836,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
   take(impl_->context.waves.deadline());
+  take(impl_->context.offers.poll_timeout());
   return next;
 }
 
@@ -856,8 +887,8 @@ Holdings Exchange::holdings() const {
   }
   return {{"swarms", impl_->swarms.all().size()},
           {"segment_requests", impl_->segments.size()},
-          {"request_slots", request_slots},
-          {"upload_slots", upload_slots},
+          {"request_slots", request_slots + (context.takes.open() > 0 ? 1 : 0)},
+          {"upload_slots", upload_slots + context.offers.open_count()},
           {"chunk_buffer_bytes", context.buffered_bytes.count()},
           {"claims", impl_->claims.want_count()},
           {"permits", impl_->claims.permit_count()},
@@ -891,6 +922,7 @@ void Exchange::check_invariants() const {
   impl_->context.sessions.check_invariants();
   WAGGLE_ASSERT(impl_->swarms.all().size() <= limits::swarms_max);
   impl_->swarms.check_invariants();
+  impl_->context.offers.check_invariants();
   std::uint64_t bytes = 0;
   for (const auto& [id, swarm] : impl_->swarms.all()) {
     bytes += swarm->state().assembler.downloads().bytes();

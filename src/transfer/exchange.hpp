@@ -53,6 +53,9 @@ class ClusterView {
   [[nodiscard]] virtual bool takes_whole_chunks(const NodeId&) const { return true; }
   /// False for a member of release 0.4.0 or earlier, to which every wanter wants the whole blob.
   [[nodiscard]] virtual bool knows_ranges(const NodeId&) const { return true; }
+  /// True if all members speak gossip protocol 7. New swarms then offer and take their pieces
+  /// (docs/design/scheduler.md), and relay nothing.
+  [[nodiscard]] virtual bool uses_offers() const { return false; }
   /// True while an operator has paused this node.
   [[nodiscard]] virtual bool is_paused(TimePoint) const { return false; }
   /// False if swarms of this origin are told that the complete blob is not here.
@@ -476,7 +479,8 @@ class Exchange {
   void block_sent(TimePoint now, SessionId session, std::uint32_t length = 0);
   /// Due before a frame with link_test_tag, if the driver knows the counts.
   void packets_counted(SessionId session, const PacketCounts& counts);
-  /// As block_sent, for a relayed one, always.
+  /// As block_sent, for a relayed one, always. With ClusterView::uses_offers() there may be
+  /// outputs.
   void relay_sent(TimePoint now, SessionId session, std::uint32_t length);
   /// Whether bytes from upstream should wait, because relayed ones that wait for their sockets are
   /// many: nullopt, or how many bytes must have left for sockets by then: of those before them in

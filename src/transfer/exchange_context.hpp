@@ -6,6 +6,8 @@
 #include "transfer/claims/claims.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/multicast/multicast_group.hpp"
+#include "transfer/offers/offer_sender.hpp"
+#include "transfer/offers/take_window.hpp"
 #include "transfer/origin/origin_ledger.hpp"
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/output_queue.hpp"
@@ -57,6 +59,8 @@ struct ExchangeContext {
   ZoneProbe zone_probe{node.tuning().zones};
   StatusBoard board{node, out};
   WaveKeeper waves{node, board, out};
+  OfferSender offers{node, board, out};
+  TakeWindow takes;
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

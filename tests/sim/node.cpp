@@ -47,6 +47,7 @@ node::DistributorConfig make_config(const Simulator& sim, NodeIndex index, Disk&
       (sim.now().time_since_epoch() + sim.wall_error(index)) / 1ms + wall_start_ms);
   disk.incarnation = std::max(disk.incarnation + 1, wall_ms);
   config.gossip.incarnation = disk.incarnation;
+  if (sim.config().uses_offers) config.gossip.version_max = gossip::offers_version;
   config.gossip.told = disk.told.log();
   config.gossip.seed = mix_seed(sim.config().seed * 1000 + index);
   config.exchange.incarnation = disk.incarnation;
@@ -252,7 +253,10 @@ void Node::block_arrived(SessionId session, const transfer::SendBlock& block, Va
   const auto place = core_->exchange().block_received(
       now(), session, {block.tag, block.chunk, block.offset, block.length, block.relayed});
   if (place) {
-    const bool is_first = block.offset % transfer::block_bytes == 0 && place->skip == 0;
+    // Pieces come in any order, and each only once.
+    const bool is_piece = block.relayed && sim_.config().uses_offers;
+    const bool is_first =
+        !is_piece && block.offset % transfer::block_bytes == 0 && place->skip == 0;
     buffers_[{place->swarm, block.chunk, place->source}].put(block.offset / transfer::block_bytes,
                                                              variant, is_first);
   }
@@ -429,6 +433,9 @@ void Node::run(const transfer::SendBlock& send) {
 
 void Node::relay_left(const transfer::SendBlock& send) {
   core_->exchange().relay_sent(now(), send.session, send.length);
+  if (!sim_.config().uses_offers) return;
+  core_->settle(now());
+  pump();
 }
 
 void Node::run(const transfer::CloseSession& close) { sim_.close_session(index_, close.session); }

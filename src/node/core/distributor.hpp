@@ -236,6 +236,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   bool index_ready() const override { return gossip_.index_ready(now_); }
   bool takes_whole_chunks(const NodeId& node) const override;
   bool knows_ranges(const NodeId& node) const override;
+  bool uses_offers() const override { return gossip_.cluster_version() >= gossip::offers_version; }
   bool is_paused(TimePoint now) const override { return pause_.is_paused(now); }
   bool offers(TimePoint now, const Digest& digest, std::string_view origin) const override {
     return (!is_paused(now) || inventory_.holds().is_held(digest)) &&

@@ -156,7 +156,8 @@ void Census::announce_change(bool is_synced) {
 void Census::keep_due_questions() {
   std::set<NodeId> due = std::exchange(changed_, {});
   due.insert(context_.self());
-  for (std::size_t seen = 0, count = 0; seen < reports_.size() && count < census_turns_max; ++seen) {
+  for (std::size_t seen = 0, count = 0; seen < reports_.size() && count < census_turns_max;
+       ++seen) {
     const auto position = static_cast<std::ptrdiff_t>(turn_++ % reports_.size());
     if (due.insert(std::next(reports_.begin(), position)->first).second) ++count;
   }

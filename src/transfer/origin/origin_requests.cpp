@@ -37,7 +37,7 @@ std::uint64_t OriginRequests::bytes_of(const SwarmFetch& fetch) const {
 
 bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) const {
   return arriving_.is_flowing(now, ChunkIndex{chunk}, tuning_.relay_gap_max) ||
-         is_lease_denied(chunk);
+         sources_.is_expected_by_peers(ChunkIndex{chunk}) || is_lease_denied(chunk);
 }
 
 void OriginRequests::choose_streaming(TimePoint now) {
@@ -288,6 +288,7 @@ bool OriginRequests::holds_leases(const SwarmFetch& fetch) const {
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
   const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.relay_gap_max;
   if (awaits_peers(now) || sources_.is_named_by_faster(ChunkIndex{run.first}) ||
+      sources_.is_expected_by_peers(ChunkIndex{run.first}) ||
       arriving_.is_flowing(now, ChunkIndex{run.first}, gap))
     return std::nullopt;
   return leases_.acquire(now, leased_blob(), run, is_among_slices());

@@ -38,8 +38,9 @@ class OriginRequests {
  public:
   OriginRequests(const BlobState& blob, const PeerSet& peers, const ChunkSources& sources,
                  FetchTable& fetches, const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                 const ArrivingChunks& arriving, std::shared_ptr<OriginWindow> window, Claims& claims,
-                 Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
+                 const ArrivingChunks& arriving, std::shared_ptr<OriginWindow> window,
+                 Claims& claims, Leases& leases, OutputQueue& out,
+                 const SwarmTuning::Slices& tuning);
   ~OriginRequests() { abandon_all(blob_.ended_at()); }
   OriginRequests(const OriginRequests&) = delete;
   OriginRequests& operator=(const OriginRequests&) = delete;

@@ -20,8 +20,8 @@ constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the
 /// A transient swarm never asks the origin.
 ZonePlan::Mode first_zone_mode(const LocalNode& node, const BlobState& blob) {
   const bool has_origin = blob.server().starts_with("http") && !is_transient(blob.key());
-  return node.config().zones_use_origin && has_origin ? ZonePlan::Mode::fenced
-                                                      : ZonePlan::Mode::grouped;
+  if (node.config().zones_use_origin && has_origin) return ZonePlan::Mode::fenced;
+  return blob.uses_offers() ? ZonePlan::Mode::open : ZonePlan::Mode::grouped;
 }
 
 }  // namespace
@@ -300,7 +300,7 @@ void CandidateSet::plan_zones() {
 
 void CandidateSet::widen_reach() {
   using enum ZonePlan::Mode;
-  zones_.set_mode(zones_.mode() == fenced ? grouped : open);
+  zones_.set_mode(zones_.mode() == fenced && !blob_.uses_offers() ? grouped : open);
   is_row_stale_ = true;
   refresh_row();
   work_.want_peers();

@@ -7,13 +7,15 @@
 namespace waggle::transfer {
 
 ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
-                           const ChunkAssembler& assembler, const TransferProgress& progress,
-                           const ArrivingChunks& arriving, const BlameLedger& blame,
-                           const MidstateList& list, const MulticastChannel& multicast,
-                           const RelayTimer& timer, const FeederRelief& relief,
-                           const ZoneBorder& border, const SwarmTuning::Sources& tuning)
+                           const PeerCells& cells, const ChunkAssembler& assembler,
+                           const TransferProgress& progress, const ArrivingChunks& arriving,
+                           const BlameLedger& blame, const MidstateList& list,
+                           const MulticastChannel& multicast, const RelayTimer& timer,
+                           const FeederRelief& relief, const ZoneBorder& border,
+                           const SwarmTuning::Sources& tuning)
     : candidates_(candidates),
       peers_(peers),
+      cells_(cells),
       assembler_(assembler),
       progress_(progress),
       arriving_(arriving),
@@ -36,6 +38,7 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
 }
 
 bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
+  if (is_expected_by_peers(chunk)) return true;
   // Its attestation shows that the fetcher has sent all of it, and its stripes are still coming.
   if (arriving_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
       arriving_.pending_crec(chunk) != nullptr && arriving_.failures().empty())
@@ -49,7 +52,7 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
 
 bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
   if (!peer.has(chunk) || peer.is_spared || peer.unprovable.test(to_value(chunk)) ||
-      !list_.can_check(peer))
+      !list_.can_check(peer) || !arriving_.may_request(chunk))
     return false;
   if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
   // What the peer has from a holder comes without an attestation, so it would reject the request.

@@ -4,12 +4,13 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
+#include "transfer/offers/peer_cells.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/feeder_relief.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/relay/relay_timer.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/blame_ledger.hpp"
@@ -20,7 +21,7 @@ namespace waggle::transfer {
 
 class ChunkSources {
  public:
-  ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
+  ChunkSources(const CandidateSet& candidates, const PeerSet& peers, const PeerCells& cells,
                const ChunkAssembler& assembler, const TransferProgress& progress,
                const ArrivingChunks& arriving, const BlameLedger& blame, const MidstateList& list,
                const MulticastChannel& multicast, const RelayTimer& timer,
@@ -45,7 +46,11 @@ class ChunkSources {
   [[nodiscard]] bool needs_origin(TimePoint now, ChunkIndex chunk) const {
     return (assembler_.is_unassigned(chunk) ||
             (are_holders_slow_ && assembler_.is_pulled_only(chunk))) &&
-           !any_peer_has(now, chunk);
+           !any_peer_has(now, chunk) && !is_expected_by_peers(chunk);
+  }
+  /// True if peers have said that they have the chunk or are getting it, and will offer it.
+  [[nodiscard]] bool is_expected_by_peers(ChunkIndex chunk) const {
+    return cells_.covers(chunk) && !arriving_.failures().contains(chunk);
   }
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
   /// True if holders are known and all of them refuse, have stalled or are slow, so the origin may
@@ -78,6 +83,7 @@ class ChunkSources {
 
   const CandidateSet& candidates_;
   const PeerSet& peers_;
+  const PeerCells& cells_;
   const ChunkAssembler& assembler_;
   const TransferProgress& progress_;
   const ArrivingChunks& arriving_;

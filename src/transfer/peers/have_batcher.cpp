@@ -31,6 +31,12 @@ ChunkSpread HaveBatcher::spread_of(ChunkIndex chunk, ChunkSource source) const {
 }
 
 void HaveBatcher::queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Duration beat) {
+  // Offers show who has what. These notices only serve the rare chunks that are requested whole.
+  if (blob_.may_offer()) {
+    pending_.push_back(chunk);
+    flush_at_ = blob_.have().all() ? now : flush_at_.value_or(now + tuning_.beside_offers);
+    return;
+  }
   (spread == ChunkSpread::only_here ? exclusive_ : pending_).push_back(chunk);
   const bool is_batch_full = pending_.size() * blob_.layout().chunk_bytes() >= tuning_.batch_bytes;
   const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);

@@ -161,9 +161,8 @@ std::vector<SessionId> PeerSet::list_adopted() {
 
 void PeerSet::broadcast_state() {
   const StateMessage message{.tag = blob_.tag(), .size = blob_.size(), .have = blob_.have_map()};
-  for (const auto& [node, peer] : peers_) {
-    if (peer.link == SwarmPeer::Link::ready) out_.send(peer.session, message);
-  }
+  // Also to a peer that has yet to answer this node's OPEN, which is outdated now.
+  for (const SessionId session : sessions()) out_.send(session, message);
 }
 
 void PeerSet::broadcast_close() {

@@ -16,6 +16,7 @@
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/waves/status_board.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -69,7 +70,12 @@ class PeerSet {
  public:
   PeerSet(const LocalNode& node, const BlobState& blob, OutputQueue& out, PendingWork& work,
           const PeerBans& bans)
-      : node_(node), blob_(blob), out_(out), work_(work), bans_(bans) {}
+      : node_(node),
+        blob_(blob),
+        out_(out),
+        work_(work),
+        bans_(bans),
+        breadth_(blob.uses_offers() ? tuning().offers_factor : 1) {}
 
   /// Adds a peer in state `dialing`. @pre the node is not a peer
   const SwarmPeer& add(TimePoint now, const NodeId& node, bool outgoing, SessionId session = {});
@@ -139,7 +145,7 @@ class PeerSet {
   }
   [[nodiscard]] std::size_t outgoing_max() const { return limits::swarm_peers_out * breadth_; }
   /// See SwarmTuning::Peers::slices_factor.
-  void widen() { breadth_ = tuning().slices_factor; }
+  void widen() { breadth_ = std::max(breadth_, tuning().slices_factor); }
   [[nodiscard]] bool any_has_chunks() const;
   /// Unlike SwarmPeer::has, this heeds a ban that the swarm has not applied yet.
   [[nodiscard]] bool can_supply(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
@@ -166,7 +172,7 @@ class PeerSet {
 
   std::map<NodeId, SwarmPeer> peers_;
   Availability availability_;
-  std::size_t breadth_ = 1;
+  std::size_t breadth_;
 };
 
 }  // namespace waggle::transfer

@@ -4,7 +4,7 @@
 namespace waggle::transfer {
 
 void RangeAnnouncer::announce() {
-  if (told_.empty() && !readers_.are_partial()) return;
+  if (blob_.uses_offers() || (told_.empty() && !readers_.are_partial())) return;
   const RelayRow& row = candidates_.refresh_row();
   if (readers_version_ == readers_.version() && row_version_ == row.version()) return;
   readers_version_ = readers_.version();

@@ -35,7 +35,8 @@ bool BlockGatherer::gather(TimePoint now, const SwarmPeer& peer) {
 }
 
 bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
-  if (!node_.is_cluster_large() || !blob_.may_relay() || !relays_.buffers().failures().empty()) return false;
+  if (!node_.is_cluster_large() || !blob_.may_relay() || !relays_.buffers().failures().empty())
+    return false;
   if (blob_.layout().chunk_bytes() < tuning().gathered_chunk_bytes_min) return false;
   for (const auto& [id, reader] : readers_.all()) {
     const auto next = readers_.next_chunk(reader);
@@ -45,7 +46,8 @@ bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
     const RelayedChunk* arriving = find_in(relays_.arriving(), chunk);
     if (arriving != nullptr) {
       // An overdue one got a few stripes long ago, when this node began to want the blob.
-      if (!arriving->is_gathered && !timer_.is_overdue(now, relays_.buffers().download(chunk)->started))
+      if (!arriving->is_gathered &&
+          !timer_.is_overdue(now, relays_.buffers().download(chunk)->started))
         continue;
     } else if (!assembler_.is_unassigned(chunk) && !is_lagging) {
       continue;

@@ -8,8 +8,8 @@
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/relay/relay_timer.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/reader_set.hpp"
@@ -24,8 +24,8 @@ class ChunkSelector {
  public:
   ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                 const PeerSet& peers, const FetchTable& fetches, const ChunkAssembler& assembler,
-                const ArrivingChunks& arriving, const RelayTimer& timer, const ChunkSources& sources,
-                Prng& prng);
+                const ArrivingChunks& arriving, const RelayTimer& timer,
+                const ChunkSources& sources, Prng& prng);
 
   /// Marks the moment at which the first peer could be asked. Must precede has_room().
   void begin(TimePoint now);

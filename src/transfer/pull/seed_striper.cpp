@@ -146,7 +146,8 @@ void SeedStriper::cancel_whole_chunks(const SwarmPeer& seeder) {
   for (const ChunkIndex chunk : assembler_.downloads().chunks_of(seeder.session)) {
     const Download& download = *assembler_.find(seeder.session, chunk);
     const bool is_half_here = 2 * download.received.count() >= download.received.size();
-    if (download.state == Download::State::active && !is_half_here && !relays_.buffers().is_pull_only(chunk))
+    if (download.state == Download::State::active && !is_half_here &&
+        !relays_.buffers().is_pull_only(chunk))
       assembler_.cancel(seeder.session, chunk);
   }
 }
@@ -186,7 +187,8 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
     const ChunkIndex chunk{*i};
     if (seeder.unprovable.test(*i)) continue;  // it rejected the chunk
     const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
-    if (relayed == nullptr && (!assembler_.is_unassigned(chunk) || relays_.buffers().is_pull_only(chunk)))
+    if (relayed == nullptr &&
+        (!assembler_.is_unassigned(chunk) || relays_.buffers().is_pull_only(chunk)))
       continue;
     if (relayed != nullptr && relays_.buffers().download(chunk)->submitted) continue;
     first = first.value_or(*i);

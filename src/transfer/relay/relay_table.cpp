@@ -63,7 +63,8 @@ bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk, std::uint32_t s
   relayed.source = relay_source;
   relayed.touched = now;
   relayed.blocks = buffers_.block_hashes(chunk);
-  if (auto early = early_branches_.extract(chunk)) relayed.proof.branches = std::move(early.mapped());
+  if (auto early = early_branches_.extract(chunk))
+    relayed.proof.branches = std::move(early.mapped());
   return true;
 }
 
@@ -93,7 +94,8 @@ bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t in
 
 void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
   RelayedChunk* earlier = find_in(arriving_, chunk);
-  if (earlier == nullptr || earlier->attempt >= attempt || buffers_.download(chunk)->submitted) return;
+  if (earlier == nullptr || earlier->attempt >= attempt || buffers_.download(chunk)->submitted)
+    return;
   arriving_.erase(chunk);
   buffers_.end(chunk);
   buffers_.drop_download(chunk);
@@ -146,7 +148,8 @@ RelayedChunk& RelayTable::store(TimePoint now, ChunkIndex chunk, RelayedChunk re
 }
 
 void RelayTable::keep_early_branches(ChunkIndex chunk, std::vector<RelayBranch> unsent) {
-  if (buffers_.pending_crec(chunk) != nullptr) early_branches_.try_emplace(chunk, std::move(unsent));
+  if (buffers_.pending_crec(chunk) != nullptr)
+    early_branches_.try_emplace(chunk, std::move(unsent));
 }
 
 void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,

@@ -33,7 +33,7 @@ RelayTopology::RelayTopology(const LocalNode& node, const BlobState& blob, Candi
       prng_(prng) {}
 
 void RelayTopology::dial_wanters(TimePoint now) {
-  if (!node_.config().relays || blob_.is_proven()) return;
+  if (!node_.config().relays || blob_.uses_offers() || blob_.is_proven()) return;
   if (node_.is_cluster_large()) return;  // all nodes would dial the few that are known first
   const RelayRow& row = candidates_.refresh_row();
   if (multicast_.is_usable(now)) return;  // nobody forwards anything

@@ -36,6 +36,10 @@ enum class Kind : std::uint8_t {
   hear = 17,
   lost = 18,
   want_ranges = 19,
+  need = 20,
+  offer = 21,
+  take = 22,
+  withdraw = 23,
 };
 
 constexpr MsgLimits message_limits = {.depth = 3,
@@ -167,8 +171,30 @@ class Encoder {
     put_hops(m.next);
     return out_.take();
   }
+  Bytes operator()(const NeedMessage& m) {
+    begin(11, Kind::need, m.tag)
+        .bin(m.need.to_wire())
+        .bin(m.wanted.to_wire())
+        .bin(m.expected.to_wire());
+    out_.bin(m.overdue.to_wire()).bin(m.verified_only.to_wire()).uint(m.piece_cells);
+    return out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order).take();
+  }
+  Bytes operator()(const OfferMessage& m) {
+    begin(5, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
+    for (const OfferedPiece& piece : m.rarest) put_piece(piece.cells).uint(piece.generation);
+    return out_.take();
+  }
+  Bytes operator()(const TakeMessage& m) {
+    begin(7, Kind::take, m.tag).uint(m.serial);
+    return put_piece(m.piece).boolean(m.is_full).bin(m.need.to_wire()).take();
+  }
+  Bytes operator()(const WithdrawMessage& m) {
+    begin(4, Kind::withdraw, m.tag);
+    return put_piece(m.piece).take();
+  }
 
  private:
+  MsgWriter& put_piece(CellRun piece) { return out_.uint(piece.first).uint(piece.size()); }
   MsgWriter& begin(std::size_t size, Kind kind, const SwarmTag& tag) {
     return out_.array(size).uint(static_cast<std::uint64_t>(kind)).bin(tag.bytes);
   }
@@ -394,6 +420,43 @@ LostMessage get_lost(MsgReader& in, const SwarmTag& tag) {
   return m;
 }
 
+CellSet get_cells(MsgReader& in) {
+  auto cells = CellSet::from_wire(in.bin());
+  if (cells) return std::move(*cells);
+  in.fail(BaseError::malformed);
+  return {};
+}
+
+CellRun get_piece(MsgReader& in) {
+  const Cell first = get_u32(in, cells_max - 1);
+  return {first, first + get_u32(in, std::min(piece_cells_max, cells_max - first))};
+}
+
+NeedMessage get_need(MsgReader& in, const SwarmTag& tag) {
+  NeedMessage m{tag,
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_u32(in, piece_cells_max),
+                in.boolean(),
+                in.boolean(),
+                in.boolean()};
+  if (in.ok() && !std::has_single_bit(m.piece_cells)) in.fail(BaseError::malformed);
+  return m;
+}
+
+OfferMessage get_offer(MsgReader& in, const SwarmTag& tag) {
+  OfferMessage m{tag, get_u32(in, UINT32_MAX), get_cells(in), {}};
+  MsgReader list = in.array();
+  if (list.remaining() > 3 * OfferMessage::rarest_max) list.fail(BaseError::limit_exceeded);
+  while (list.ok() && list.remaining() > 0)
+    m.rarest.push_back({get_piece(list), static_cast<Generation>(list.uint(generation_max))});
+  in.merge(list);
+  return m;
+}
+
 SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
   switch (kind) {
     case Kind::open:
@@ -445,6 +508,14 @@ SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
       return HearMessage{tag};
     case Kind::lost:
       return get_lost(in, tag);
+    case Kind::need:
+      return get_need(in, tag);
+    case Kind::offer:
+      return get_offer(in, tag);
+    case Kind::take:
+      return TakeMessage{tag, get_u32(in, UINT32_MAX), get_piece(in), in.boolean(), get_cells(in)};
+    case Kind::withdraw:
+      return WithdrawMessage{tag, get_piece(in)};
   }
   in.fail(BaseError::malformed);
   return CloseMessage{tag};
@@ -457,7 +528,7 @@ Bytes encode(const SessionMessage& message) { return std::visit(Encoder{}, messa
 Result<SessionMessage> decode_session_message(ByteView bytes) {
   if (bytes.size() > limits::control_frame_bytes_max) return BaseError::limit_exceeded;
   MsgReader in = MsgReader::parse(bytes, message_limits);
-  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::want_ranges)));
+  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::withdraw)));
   const SwarmTag tag{in.bin_array<16>()};
   if (!in.ok()) return in.error();
   SessionMessage message = get_message(kind, in, tag);

@@ -9,6 +9,7 @@
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "transfer/offers/offer_messages.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/relay/relay.hpp"
 
@@ -198,7 +199,8 @@ using SessionMessage =
     std::variant<OpenMessage, StateMessage, HaveMessage, RequestMessage, CancelMessage,
                  RejectMessage, BusyMessage, CrecMessage, GetMidstatesMessage, MidstatesMessage,
                  CloseMessage, VouchMessage, RelayMessage, RelayVouchMessage, HeadMessage,
-                 FollowMessage, ReachedMessage, HearMessage, LostMessage, WantRangesMessage>;
+                 FollowMessage, ReachedMessage, HearMessage, LostMessage, WantRangesMessage,
+                 NeedMessage, OfferMessage, TakeMessage, WithdrawMessage>;
 
 inline constexpr std::size_t have_chunks_max = 1024;           ///< per HAVE
 inline constexpr std::uint32_t relay_attempts_max = 16;        ///< later ones are like this one

@@ -143,8 +143,8 @@ class SessionTable {
   std::unordered_map<SessionId, Session*> by_id_;  ///< for find(), which every frame calls often
   std::unordered_map<NodeId, std::set<SessionId>> by_peer_;
   std::vector<std::reference_wrapper<const Session>>
-      relaying_;       ///< those with relay_unsent: few of hundreds
-  FlowMeter relayed_;  ///< what all sessions have sent
+      relaying_;                   ///< those with relay_unsent: few of hundreds
+  FlowMeter relayed_;              ///< what all sessions have sent
   std::size_t unsent_blocks_ = 0;  ///< of all sessions
   std::uint64_t relay_drains_ = 0;
   std::uint64_t last_turn_ = 0;

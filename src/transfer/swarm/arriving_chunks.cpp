@@ -7,6 +7,12 @@
 
 namespace waggle::transfer {
 
+std::vector<ChunkIndex> ArrivingChunks::chunks() const {
+  std::vector<ChunkIndex> all;
+  for (const auto& [chunk, entry] : chunks_) all.push_back(chunk);
+  return all;
+}
+
 const Crec* ArrivingChunks::pending_crec(ChunkIndex chunk) const {
   if (const EarlyCrec* early = find_in(early_crecs_, chunk)) return &early->crec;
   const Download* pending = download(chunk);

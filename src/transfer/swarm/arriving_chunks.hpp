@@ -23,6 +23,7 @@ class ArrivingChunks {
       : blob_(blob), assembler_(assembler), tuning_(node.tuning().relay) {}
 
   [[nodiscard]] bool contains(ChunkIndex chunk) const { return chunks_.contains(chunk); }
+  [[nodiscard]] std::vector<ChunkIndex> chunks() const;
   /// The chunk's download, or nullptr.
   [[nodiscard]] const Download* download(ChunkIndex chunk) const {
     return std::as_const(assembler_).find(relay_source, chunk);
@@ -49,6 +50,14 @@ class ArrivingChunks {
   [[nodiscard]] bool is_pull_only(ChunkIndex chunk) const;
   /// True if the node's memory has room for one more buffer.
   [[nodiscard]] bool has_room(ChunkIndex chunk) const;
+  /// True if half of that memory is free, which is kept for chunks that readers await.
+  [[nodiscard]] bool has_ample_room() const {
+    return assembler_.node_buffered_bytes() < tuning_.buffer_bytes_max / 2;
+  }
+  /// False if the chunk comes by offers, and must not be requested whole.
+  [[nodiscard]] bool may_request(ChunkIndex chunk) const {
+    return !blob_.may_offer() || is_pull_only(chunk);
+  }
 
   /// Returns false if the chunk is pull-only or there is no room. @pre !contains(chunk)
   /// @param unit  the bytes that one entry of Download::received stands for
@@ -59,7 +68,8 @@ class ArrivingChunks {
   void touch(TimePoint now, ChunkIndex chunk);
   /// One unit is here. Returns true if it was the last.
   bool add(ChunkIndex chunk, std::uint32_t offset, std::uint32_t length);
-  /// Keeps the attestation, also before the chunk begins. Returns true if its download has taken it.
+  /// Keeps the attestation, also before the chunk begins. Returns true if its download has taken
+  /// it.
   bool attest(ChunkIndex chunk, const Crec& crec, const std::vector<ChunkHash>& block_hashes);
   void set_block_hashes(ChunkIndex chunk, std::span<const ChunkHash> hashes);
   /// Forgets the chunk and its early attestation. Its download stays until drop_download().

@@ -9,7 +9,7 @@ namespace waggle::transfer {
 BlobLifecycle::BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
                              ChunkAssembler& assembler, ChunkVerifier& verifier,
                              OriginRequests& requests, HaveBatcher& haves, BlockRequests& blocks,
-                             RelaySupervisor& supervisor)
+                             RelaySupervisor& supervisor, SwarmOffers& offers)
     : blob_(blob),
       readers_(readers),
       peers_(peers),
@@ -19,7 +19,8 @@ BlobLifecycle::BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers
       requests_(requests),
       haves_(haves),
       blocks_(blocks),
-      supervisor_(supervisor) {}
+      supervisor_(supervisor),
+      offers_(offers) {}
 
 void BlobLifecycle::hint_size(TimePoint now, std::uint64_t size) {
   if (!blob_.size()) change_size(now, size, false);
@@ -91,6 +92,7 @@ void BlobLifecycle::start_empty() {
   assembler_.reset();
   peers_.recount();
   verifier_.reset();
+  offers_.reset();
   blob_.create_file();
 }
 

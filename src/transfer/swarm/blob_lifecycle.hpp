@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/offers/swarm_offers.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/peers/have_batcher.hpp"
@@ -22,7 +23,8 @@ class BlobLifecycle {
  public:
   BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
                 ChunkAssembler& assembler, ChunkVerifier& verifier, OriginRequests& requests,
-                HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor);
+                HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
+                SwarmOffers& offers);
 
   /// Takes a size from the index, a peer or a registrar. The first hint stays until the origin
   /// speaks.
@@ -57,6 +59,7 @@ class BlobLifecycle {
   HaveBatcher& haves_;
   BlockRequests& blocks_;
   RelaySupervisor& supervisor_;
+  SwarmOffers& offers_;
 };
 
 }  // namespace waggle::transfer

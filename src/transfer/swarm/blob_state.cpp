@@ -26,6 +26,7 @@ BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmK
       name_(name_of(id, std::move(key), node.id(), now)),
       server_(server_of(name_.key.origin)),
       is_provisional_(transfer::is_provisional(name_.key.origin)),
+      uses_offers_(node.view().uses_offers() && !is_transient(name_.key)),
       digest_(name_.key.digest) {}
 
 std::uint64_t BlobState::have_bytes() const {

@@ -95,9 +95,11 @@ class BlobState {
   /// True for less than one block, which is not worth a relay, a signature or a journal.
   [[nodiscard]] bool is_small() const { return size_ && *size_ < block_bytes; }
   /// True if chunks may travel as relayed stripes. False while the size is unknown.
-  [[nodiscard]] bool may_relay() const {
-    return node_.config().relays && !is_recovering() && size_ && !is_small();
-  }
+  [[nodiscard]] bool may_relay() const { return !uses_offers_ && may_forward(); }
+  /// True if the swarm has the scheduler of `offers/` in place of the relay. Constant for its life.
+  [[nodiscard]] bool uses_offers() const { return uses_offers_; }
+  /// As may_relay(), for that scheduler. If neither holds, whole chunks are requested.
+  [[nodiscard]] bool may_offer() const { return uses_offers_ && may_forward(); }
 
   /// After a new size the caller must call clear_chunks().
   void set_size(std::uint64_t size, bool is_confirmed);
@@ -140,6 +142,9 @@ class BlobState {
     bool is_open = false;
   };
 
+  [[nodiscard]] bool may_forward() const {
+    return node_.config().relays && !is_recovering() && size_ && !is_small();
+  }
   void close_file(bool discard);
 
   const LocalNode& node_;
@@ -150,6 +155,7 @@ class BlobState {
   const SwarmName name_;
   const std::string server_;
   const bool is_provisional_;
+  const bool uses_offers_;
   Digest digest_;
   std::optional<std::uint64_t> size_;
   bool is_size_confirmed_ = false;

@@ -9,7 +9,7 @@ namespace waggle::transfer {
 ChunkIntake::ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
                          TransferProgress& progress, ChunkVerifier& verifier,
                          FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
-                         ProofSupervisor& proofs, OutputQueue& out)
+                         SwarmOffers& offers, ProofSupervisor& proofs, OutputQueue& out)
     : blob_(blob),
       held_(held),
       assembler_(assembler),
@@ -18,6 +18,7 @@ ChunkIntake::ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& asse
       publisher_(publisher),
       haves_(haves),
       supervisor_(supervisor),
+      offers_(offers),
       proofs_(proofs),
       out_(out) {}
 
@@ -39,7 +40,7 @@ void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source,
   // The sender can then serve another node, and knows that the chunk has a second source.
   if (out_.sessions().find(source) != nullptr) out_.send(source, HaveMessage{blob_.tag(), {chunk}});
   supervisor_.chunk_verified(chunk, source, download, blocks);
-  add(now, chunk, ChunkSource::peer);
+  add(now, chunk, ChunkSource::peer, blocks);
   publisher_.chunk_stored(now, chunk, source, blocks);
 }
 
@@ -48,11 +49,12 @@ void ChunkIntake::fetched(TimePoint now, FetchKind kind, ChunkIndex chunk,
                           const std::optional<Signature>& signature) {
   verifier_.add_fetched(chunk, blocks, link, signature);
   const bool is_published = publisher_.is_published(now, kind, chunk);
-  add(now, chunk, ChunkSource::upstream);
+  add(now, chunk, ChunkSource::upstream, blocks);
   if (is_published) publisher_.chunk_stored(now, chunk, fetch_source, blocks);
 }
 
-void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source) {
+void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source,
+                      std::span<const ChunkHash> blocks) {
   if (!blob_.add_chunk(chunk, source)) return;
   progress_.chunk_stored(now, chunk, source);
   assembler_.mark_assigned(chunk);
@@ -60,6 +62,7 @@ void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source) {
   supervisor_.retire(now, chunk);
   assembler_.cancel_all_sources(chunk);
   verifier_.chunk_stored(chunk);
+  offers_.chunk_stored(now, chunk, blocks);
   out_.emit(ChunkReady{blob_.id(), chunk, source});
   const std::uint64_t bytes = blob_.layout().chunk_size(chunk);
   if (source == ChunkSource::peer) out_.stats().peer_bytes += bytes;

@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/offers/swarm_offers.hpp"
 #include "transfer/origin/fetch_publisher.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/output_queue.hpp"
@@ -24,8 +25,8 @@ class ChunkIntake {
  public:
   ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
               TransferProgress& progress, ChunkVerifier& verifier, FetchPublisher& publisher,
-              HaveBatcher& haves, RelaySupervisor& supervisor, ProofSupervisor& proofs,
-              OutputQueue& out);
+              HaveBatcher& haves, RelaySupervisor& supervisor, SwarmOffers& offers,
+              ProofSupervisor& proofs, OutputQueue& out);
 
   /// The opened file holds these chunks.
   void resume(TimePoint now, std::span<const StoredChunk> chunks);
@@ -39,7 +40,8 @@ class ChunkIntake {
 
  private:
   /// May prove the blob, restart it or end the swarm.
-  void add(TimePoint now, ChunkIndex chunk, ChunkSource source);
+  void add(TimePoint now, ChunkIndex chunk, ChunkSource source,
+           std::span<const ChunkHash> blocks = {});
 
   BlobState& blob_;
   HeldClaims& held_;
@@ -49,6 +51,7 @@ class ChunkIntake {
   FetchPublisher& publisher_;
   HaveBatcher& haves_;
   RelaySupervisor& supervisor_;
+  SwarmOffers& offers_;
   ProofSupervisor& proofs_;
   OutputQueue& out_;
 };

@@ -18,6 +18,18 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
   return now + random_delay(prng, period) + Duration(1);
 }
 
+WantRangesMessage ranges_of(const NeedMessage& message, const BlobLayout& layout) {
+  if (!message.is_partial) return {message.tag, std::nullopt};
+  const CellSet cells = message.wanted & CellSet(cells_of(layout, 0, layout.chunk_count()));
+  std::vector<ChunkRun> runs;
+  for (auto first = cells.first_from(); first && runs.size() < WantRangesMessage::runs_max;) {
+    const Cell last = cells.run_from(*first).end - 1;
+    runs.push_back({to_value(chunk_of(layout, *first)), to_value(chunk_of(layout, last)) + 1});
+    first = cells.first_from(cells_of(layout, 0, runs.back().end).end);
+  }
+  return {message.tag, std::move(runs), message.is_in_order};
+}
+
 bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have().all(); }
 
 }  // namespace
@@ -147,6 +159,7 @@ void Swarm::retry_upstream(TimePoint now) {
 
 void Swarm::node_banned(TimePoint now, const NodeId& node) {
   pull_.connector.banned(now, node);
+  relay_.offers.node_banned(node);
   state_.work.claims_changed();
   origin_.extents.refetch_skipped(now);
   control_.proofs.node_banned(now, node);
@@ -185,16 +198,36 @@ void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node)
   relay_.forwarder.reroute(now, session, hop_name(node));
   const bool needs_peers = !state_.readers.empty() && !blob().is_proven();
   pull_.connector.session_closed(now, session, node, is_candidate, needs_peers);
+  relay_.offers.peers_changed();
+}
+
+bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
+                          const SessionMessage& message) {
+  SwarmOffers& offers = relay_.offers;
+  if (const auto* offer = std::get_if<OfferMessage>(&message)) {
+    offers.receiver().on_offer(now, session, node, *offer);
+  } else if (const auto* withdraw = std::get_if<WithdrawMessage>(&message)) {
+    offers.receiver().give_up(session, withdraw->piece);
+  } else if (const auto* need = std::get_if<NeedMessage>(&message)) {
+    if (!blob().may_offer() || state_.peers.on_session(session, node) == nullptr) return true;
+    offers.on_need(node, *need);
+    on_ranges(now, node, ranges_of(*need, blob().layout()));
+  } else {
+    return false;
+  }
+  return true;
 }
 
 void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
                    const SessionMessage& message) {
+  if (handle_offers(now, session, node, message)) return;
   if (const auto* relay = std::get_if<RelayMessage>(&message)) {
     if (bans_.is_banned(now, node) || blob().is_ended()) return;
     hint_size(now, relay->size);
     control_.relay_handler.on_relay(now, session, node, *relay);
   } else if (const auto* have = std::get_if<HaveMessage>(&message)) {
     pull_.tracker.on_have(now, session, node, have->chunks);
+    relay_.offers.on_have(node, have->chunks);
   } else if (const auto* request = std::get_if<RequestMessage>(&message)) {
     pull_.server.on_request(now, session, node, *request);
   } else if (const auto* relay_vouch = std::get_if<RelayVouchMessage>(&message)) {
@@ -215,6 +248,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     pull_.responses.on_vouch(session, *vouch);
   } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
     pull_.responses.on_reject(now, session, node, *reject);
+    relay_.offers.peers_changed();
   } else if (const auto* busy = std::get_if<BusyMessage>(&message)) {
     on_busy(now, session, node, *busy);
   } else if (std::holds_alternative<GetMidstatesMessage>(message)) {
@@ -232,6 +266,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   } else if (std::holds_alternative<CloseMessage>(message)) {
     state_.candidates.forget_ranges(node);
     pull_.connector.closed(now, session, node);
+    relay_.offers.peers_changed();
   }
 }
 
@@ -268,6 +303,7 @@ void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
   if (peer->size && !peer->banned) hint_size(now, *peer->size);
   state_.suppliers.update(now);
   pull_.tracker.count(now, *peer);
+  relay_.offers.peer_ready(peer->node);
   if (blob().is_provisional()) proof_.prover.choose_leader(now);  // it may be here before a tick
 }
 
@@ -276,6 +312,7 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   // A relayed attestation may be the first news of the size.
   if (message.next && !blob().is_ended()) hint_size(now, message.size);
   if (blob().size() != message.size) return;
+  if (relay_.offers.on_crec(now, session, node, message)) return;
   if (!message.next) return pull_.responses.on_crec(now, session, node, message);
   relay_.relief.note_signer(now, message.signer);
   if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
@@ -286,7 +323,11 @@ std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId sessio
                                                  const BlockFrame& frame) {
   std::optional<BlockBuffer> place;
   from_peers_.add(now, frame.length);
-  if (frame.relayed) {
+  if (frame.relayed && blob().uses_offers()) {
+    origin_.requests.window().relayed(now, frame.length);
+    relay_.timer.stripe_seen(now);
+    place = relay_.offers.receiver().on_frame(now, session, frame);
+  } else if (frame.relayed) {
     origin_.requests.window().relayed(now, frame.length);
     if (session == group_session) relay_.multicast.frame_heard(now);
     place = relay_.stripes.on_relayed(now, session, frame);
@@ -328,13 +369,18 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
 
 void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
                            std::span<const ChunkHash> blocks) {
-  const auto download = state_.assembler.take_submitted(source, chunk);
+  auto download = state_.assembler.take_submitted(source, chunk);
   if (!download) return;
   if (verdict == ChunkVerdict::store_failed) {
     control_.lifecycle.fail(now, SwarmError::store_failed);
   } else if (verdict == ChunkVerdict::contradiction) {
     control_.mismatches.attestation_contradicts(now, chunk, source, *download);
+    if (source == relay_source && blob().uses_offers()) relay_.offers.receiver().discard(chunk);
     origin_.extents.refetch_skipped(now);
+  } else if (verdict == ChunkVerdict::mismatch && source == relay_source && blob().uses_offers()) {
+    control_.mismatches.count_failure();
+    relay_.offers.chunk_failed(now, chunk, std::move(*download), blocks);
+    return origin_.extents.refetch_skipped(now);
   } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
     control_.mismatches.relayed_chunk_failed(now, chunk, *download, blocks);
     origin_.extents.refetch_skipped(now);
@@ -344,6 +390,12 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
     control_.intake.verified(now, chunk, source, *download, blocks);
   }
   state_.work.wake_peer(download->node);
+}
+
+void Swarm::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
+  origin_.publisher.bytes_fetched(now, fetch, chunk, filled);
+  if (const std::uint32_t added = relay_.offers.publisher().bytes_fetched(fetch, chunk, filled))
+    state_.progress.add_received(now, added);
 }
 
 void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
@@ -393,7 +445,8 @@ void Swarm::handle_timeout(TimePoint now) {
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
   const auto next =
-      earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
+      earliest(earliest(earliest(pull_.haves.deadline(), relay_.offers.deadline()),
+                        proof_.prover.deadline()),
                earliest(earliest(close_at_, abandoned_at_), earliest(paused_at_, prefetch_at_)));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
@@ -418,6 +471,7 @@ void Swarm::tick(TimePoint now) {
   pull_.responses.expire(now);
   proof_.verifier.stop_awaiting_links();
   control_.supervisor.tick(now);
+  relay_.offers.tick(now);
   proof_.prover.choose_leader(now);
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
@@ -474,6 +528,7 @@ void Swarm::advance(TimePoint now) {
   if (blob().is_recovering()) relay_.sources.set_holders_slow(false);
   relay_.forwarder.resume_if_drained(now);
   if (!blob().is_proven()) start_transfers(now);
+  if (!blob().is_ended()) relay_.offers.advance(now, is_downloading(now));
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
 }
@@ -481,7 +536,7 @@ void Swarm::advance(TimePoint now) {
 bool Swarm::is_waiting() const {
   if (blob().is_ended() || blob().is_proven()) return false;
   return state_.work.has_woken_peers() || state_.upstream.is_queued() ||
-         state_.readers.has_lazy() || origin_.extents.is_waiting();
+         state_.readers.has_lazy() || origin_.extents.is_waiting() || relay_.offers.is_waiting();
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {
@@ -531,9 +586,15 @@ void Swarm::start_transfers(TimePoint now) {
   }
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().is_file_open())
-    pull_.pulls.run(now,
-                    (has_readers || state_.readers.are_slicing()) && !state_.pause.is_paused(now));
+  if (blob().may_offer() && state_.arriving.failures().empty()) {
+    state_.work.forget_woken_peers();
+  } else if (blob().is_file_open()) {
+    pull_.pulls.run(now, is_downloading(now));
+  }
+}
+
+bool Swarm::is_downloading(TimePoint now) const {
+  return (!state_.readers.empty() || state_.readers.are_slicing()) && !state_.pause.is_paused(now);
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {
@@ -611,6 +672,7 @@ void Swarm::check_invariants() const {
   state_.held.check_invariants();
   state_.assembler.check_invariants();
   state_.relays.check_invariants();
+  relay_.offers.check_invariants();
   proof_.verifier.check_invariants();
 }
 

@@ -51,7 +51,10 @@ class Swarm {
 
   // Cluster and claims.
   void members_changed() { state_.candidates.members_changed(); }
-  void member_gone(TimePoint now, const NodeId& node) { pull_.connector.member_gone(now, node); }
+  void member_gone(TimePoint now, const NodeId& node) {
+    pull_.connector.member_gone(now, node);
+    relay_.offers.peers_changed();
+  }
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
@@ -84,6 +87,7 @@ class Swarm {
   void blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held);
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
                       std::span<const ChunkHash> blocks);
+  void fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled);
   void head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash);
   void fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end);
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
@@ -103,7 +107,6 @@ class Swarm {
 
   // The parts that take further inputs from the exchange.
   [[nodiscard]] FetchHandler& fetch_handler() { return control_.fetch_handler; }
-  [[nodiscard]] FetchPublisher& publisher() { return origin_.publisher; }
   [[nodiscard]] PrefetchPause& pause() { return state_.pause; }
 
   // Memory reads.
@@ -124,6 +127,9 @@ class Swarm {
   void check_invariants() const;
 
  private:
+  /// Returns false for a message that is not the scheduler's.
+  bool handle_offers(TimePoint now, SessionId session, const NodeId& node,
+                     const SessionMessage& message);
   void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
   void on_busy(TimePoint now, SessionId session, const NodeId& node, BusyMessage message);
   void on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message);
@@ -139,6 +145,7 @@ class Swarm {
     return needs_one_request_ && relay_.sources.wanter_count() > 0;
   }
   void start_transfers(TimePoint now);
+  [[nodiscard]] bool is_downloading(TimePoint now) const;
   /// Turns to other zones if the sources within reach have failed. Returns true if it does.
   bool widen_reach(TimePoint now);
   /// How many extents the swarm would take if it were granted them.

@@ -8,6 +8,7 @@
 #include "transfer/multicast/fetcher_probe.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/multicast/multicast_receiver.hpp"
+#include "transfer/offers/swarm_offers.hpp"
 #include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/extent_fetcher.hpp"
 #include "transfer/origin/fetch_handler.hpp"
@@ -75,6 +76,7 @@ struct StateLayer {
   ReaderSet readers;
   CandidateSet candidates;
   PeerSet peers;
+  PeerCells peer_cells;
   FetchTable fetches;
   UpstreamStatus upstream;
   HeldClaims held;
@@ -98,7 +100,7 @@ struct ProofLayer {
   ChunkVerifier verifier;
 };
 
-/// Forwarding, receiving and repairing stripes, on sessions and by multicast.
+/// Forwarding, receiving and repairing stripes, on sessions and by multicast; or offers instead.
 struct RelayLayer {
   RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
 
@@ -115,6 +117,7 @@ struct RelayLayer {
   SeedingPolicy seeding;
   RepairScheduler repairs;
   StripeReceiver stripes;
+  SwarmOffers offers;
 };
 
 /// Fetching from the origin.

@@ -130,6 +130,8 @@ struct SwarmTuning {
   struct Peers {
     /// On both limits of peers among readers of slices, where few nodes have any one chunk.
     std::size_t slices_factor = 4;
+    /// The same for a swarm that uses offers. A reader of ranges needs a peer that wants the same.
+    std::size_t offers_factor = 6;
     /// Of the median rate: a slower peer gets one chunk at a time and is replaced first.
     double slow_share = 0.25;
     /// With more partial peers per complete one, seeders should send each chunk once.
@@ -180,6 +182,8 @@ struct SwarmTuning {
     Duration broadcast_after = std::chrono::seconds(2);
     /// Between checks whether a chunk that waits for the multicast group has left.
     Duration multicast_retry = std::chrono::milliseconds(200);
+    /// The delay in a swarm that uses offers.
+    Duration beside_offers = std::chrono::seconds(1);
   } haves{};
 
   /// ChunkSources.

@@ -56,7 +56,8 @@ std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex ch
     return std::nullopt;
   for (; walk.chunk < index; ++walk.chunk) {
     const OwnCrec* own = crec(ChunkIndex{walk.chunk});
-    const Crec* step = own != nullptr ? &own->crec : relays_.buffers().pending_crec(ChunkIndex{walk.chunk});
+    const Crec* step =
+        own != nullptr ? &own->crec : relays_.buffers().pending_crec(ChunkIndex{walk.chunk});
     if (step == nullptr || !step->link || step->link->begin != walk.state) break;
     walk.state = step->link->end;
   }
@@ -153,7 +154,9 @@ void ChunkVerifier::hand_over(SessionId source, ChunkIndex chunk, bool may_wait)
   const bool by_crec = signed_proof != nullptr;
   Bytes record = by_crec ? download.crec->to_record() : Bytes{};
   const bool want_hashes = blame_.is_disputed(chunk) || evidence_.has_case(chunk) ||
-                           relays_.departing().contains(chunk) || (!by_crec && download.crec);
+                           relays_.departing().contains(chunk) ||
+                           (blob_.may_offer() && relays_.buffers().failures().contains(chunk)) ||
+                           (!by_crec && download.crec);
   out_.emit(VerifyChunk{blob_.id(), chunk, source, *proof, std::move(record), want_hashes});
 }
 

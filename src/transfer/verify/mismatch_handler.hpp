@@ -40,10 +40,10 @@ class MismatchHandler {
                                const Download& download);
   /// A vouch for a chunk that failed may show that its wrong stripes have to be pulled.
   void on_relay_vouch(TimePoint now, const NodeId& node, const RelayVouchMessage& message);
-
- private:
+  /// What every failure means for the statistics and the progress.
   void count_failure();
 
+ private:
   const BlobState& blob_;
   PendingWork& work_;
   ChunkAssembler& assembler_;

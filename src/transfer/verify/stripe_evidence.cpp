@@ -25,7 +25,8 @@ bool StripeEvidence::chunk_failed(TimePoint now, ChunkIndex chunk, const Downloa
                               chunk_hash(truth) == download.crec->hash;
   if (is_truth_known) set_truth(now, chunk, truth, std::nullopt);
   relays_.buffers().count_failure(chunk, is_truth_known);
-  if (relays_.buffers().is_pull_only(chunk) || bans_.is_banned(now, download.crec->signer.node_id()))
+  if (relays_.buffers().is_pull_only(chunk) ||
+      bans_.is_banned(now, download.crec->signer.node_id()))
     return false;
   replace_wrong_blocks(now, chunk, *download.crec, blocks);
   return true;

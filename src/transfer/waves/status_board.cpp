@@ -74,7 +74,8 @@ const NodeStatus& StatusBoard::of(const NodeId& node) const {
 
 bool StatusBoard::has_waves() const {
   return node_.config().sends_status && node_.config().relays && !has_old_members_ &&
-         !node_.is_cluster_large() && out_.sessions().find(group_session) == nullptr;
+         !node_.view().uses_offers() && !node_.is_cluster_large() &&
+         out_.sessions().find(group_session) == nullptr;
 }
 
 bool StatusBoard::names_segments() const {

@@ -19,14 +19,28 @@ double holders_rate(const JobPlan& plan, Area area) {
   return rate;
 }
 
-/// The distinct bytes among the first `bytes_each` that each node of the area reads.
+/// A node receives and verifies whole chunks, so no schedule brings it less than those that its
+/// ranges touch.
+std::vector<BlobRange> received_ranges(const JobPlan& plan, const JobNode& node) {
+  if (plan.has_files) return node.ranges;
+  const std::uint64_t chunk = BlobLayout(plan.blob_bytes).chunk_bytes();
+  std::vector<BlobRange> ranges;
+  for (const BlobRange& range : node.ranges) {
+    const std::uint64_t reached = ranges.empty() ? 0 : ranges.back().end;
+    ranges.push_back({std::max(reached, range.begin / chunk * chunk),
+                      std::min(plan.blob_bytes, (range.end + chunk - 1) / chunk * chunk)});
+  }
+  return ranges;
+}
+
+/// The distinct bytes among the first `bytes_each` that each node of the area receives.
 std::uint64_t distinct_bytes(const JobPlan& plan, Area area,
                              std::uint64_t bytes_each = UINT64_MAX) {
   std::vector<BlobRange> ranges;
   for (const JobNode& node : plan.nodes) {
     if (!is_in(node, area)) continue;
     std::uint64_t left = bytes_each;
-    for (const BlobRange& range : node.ranges) {
+    for (const BlobRange& range : received_ranges(plan, node)) {
       ranges.push_back({range.begin, range.begin + std::min(left, range.size())});
       left -= ranges.back().size();
     }
@@ -62,14 +76,18 @@ std::uint64_t crossing_bytes_bound(const JobPlan& plan) {
 }
 
 Duration time_bound(const JobPlan& plan, const JobNode& node) {
+  std::uint64_t bytes = 0;
+  for (const BlobRange& range : received_ranges(plan, node)) bytes += range.size();
   const auto shared = [&](Area area, double rate) {
-    return static_cast<double>(distinct_bytes(plan, area, node.read_bytes())) / rate;
+    return static_cast<double>(distinct_bytes(plan, area, bytes)) / rate;
   };
   // Slow holders do not raise the bound, because the origin can replace them.
   const double holders = holders_rate(plan, std::nullopt);
   const double sources = holders > 0 ? std::max(holders, plan.healthy_rate) : plan.origin_rate;
-  double seconds =
-      std::max(static_cast<double>(node.read_bytes()) / node.rate, shared(std::nullopt, sources));
+  double seconds = std::max(static_cast<double>(bytes) / node.rate, shared(std::nullopt, sources));
+  // A zone with a healthy holder serves itself, so the holders of other zones are of no use to it.
+  if (const double near = holders_rate(plan, node.zone); near >= plan.healthy_rate)
+    seconds = std::max(seconds, shared(node.zone, near));
   if (plan.uplink_rate) {
     const double supply = *plan.uplink_rate + holders_rate(plan, node.zone);
     seconds = std::max(seconds, shared(node.zone, supply));

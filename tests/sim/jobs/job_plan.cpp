@@ -29,8 +29,9 @@ std::vector<std::size_t> some_nodes(Prng& prng, const JobPlan& plan, std::size_t
 }
 
 void draw_nodes(Prng& prng, const JobChoices& choices, JobPlan& plan) {
-  std::uint64_t most = choices.nodes_max.value_or(16);
+  std::uint64_t most = choices.nodes_max.value_or(choices.is_wide ? 256 : 16);
   if (prng.chance(0.8)) most = std::min<std::uint64_t>(most, 8);
+  if (choices.is_wide && prng.chance(0.8)) most = std::min<std::uint64_t>(most, 64);
   plan.nodes.resize(choices.nodes.value_or(2 + prng.below(most - 1)));
 }
 
@@ -156,6 +157,30 @@ void draw_reads(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   }
 }
 
+void draw_surroundings(Prng& prng, const JobChoices& choices, JobPlan& plan) {
+  if (!choices.is_wide) return;
+  plan.stall_share = one_of(prng, {0.0, 0.0, 0.0, 0.001});
+  const std::size_t members = one_of(prng, {0, 0, 0, 0, 20, 70});
+  plan.idle_count = members - std::min(members, plan.nodes.size());
+}
+
+// containerd pulls three layers at a time, and boto3 has up to ten parts of 8 MiB under way.
+void draw_files(Prng& prng, const JobChoices& choices, JobPlan& plan) {
+  if (!choices.is_wide || choices.pattern || prng.chance(0.7)) return;
+  plan.has_segments = prng.chance(0.5);
+  std::vector<std::uint64_t> ends;
+  if (plan.has_segments) {
+    for (std::uint64_t end = 8 * MiB; end < plan.blob_bytes; end += 8 * MiB) ends.push_back(end);
+  } else {
+    for (std::uint64_t count = 2 + prng.below(6); count > 0; --count)
+      ends.push_back(KiB * (1 + prng.below(plan.blob_bytes / KiB - 1)));
+    std::ranges::sort(ends);
+    ends.erase(std::ranges::unique(ends).begin(), ends.end());
+  }
+  ends.push_back(plan.blob_bytes);
+  plan.cut_at(ends, plan.has_segments ? one_of(prng, {2, 4, 10}) : 3);
+}
+
 }  // namespace
 
 std::uint64_t JobNode::read_bytes() const {
@@ -168,8 +193,8 @@ JobPlan JobPlan::draw(std::uint64_t seed, const JobChoices& choices) {
   JobPlan plan;
   plan.seed = seed;
   Prng streams(seed);
-  for (const auto dimension :
-       {draw_nodes, draw_size, draw_rates, draw_zones, draw_holders, draw_starts, draw_reads}) {
+  for (const auto dimension : {draw_nodes, draw_size, draw_rates, draw_zones, draw_holders,
+                               draw_starts, draw_reads, draw_surroundings, draw_files}) {
     Prng prng(streams.next());
     dimension(prng, choices, plan);
   }
@@ -178,13 +203,19 @@ JobPlan JobPlan::draw(std::uint64_t seed, const JobChoices& choices) {
 }
 
 void JobPlan::cut_into(std::uint64_t files, std::size_t at_once) {
+  std::vector<std::uint64_t> ends;
+  for (std::uint64_t i = 1; i <= files; ++i) ends.push_back(blob_bytes * i / files);
+  cut_at(ends, at_once);
+}
+
+void JobPlan::cut_at(const std::vector<std::uint64_t>& ends, std::size_t at_once) {
   has_files = true;
   ranges_at_once = at_once;
   for (JobNode& node : nodes) {
     node.pattern = ReadPattern::whole;
     node.ranges.clear();
-    for (std::uint64_t i = 0; i < files && !node.is_holder; ++i)
-      node.ranges.push_back({blob_bytes * i / files, blob_bytes * (i + 1) / files});
+    for (std::size_t i = 0; i < ends.size() && !node.is_holder; ++i)
+      node.ranges.push_back({i == 0 ? 0 : ends[i - 1], ends[i]});
   }
 }
 
@@ -200,13 +231,17 @@ void JobPlan::draw_stops() {
 }
 
 SwarmWorldConfig JobPlan::world_config() const {
-  SwarmWorldConfig config{.node_count = nodes.size(),
+  SwarmWorldConfig config{.node_count = nodes.size() + idle_count,
                           .seed = seed,
                           .node = {healthy_rate, healthy_rate},
                           .origin_rate = origin_rate,
+                          .link = {.timeouts = stall_share,
+                                   .timeout_max = std::chrono::milliseconds(200),
+                                   .seed = seed},
                           .mesh_members = 64,
                           .zones_use_origin = zones_use_origin,
-                          .tests_links = true};
+                          .tests_links = true,
+                          .uses_offers = uses_offers};
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
     if (nodes[i].is_keyless) config.keyless.insert(i);
@@ -214,6 +249,8 @@ SwarmWorldConfig JobPlan::world_config() const {
   config.zones.resize(zone_count);
   for (SwarmZone& zone : config.zones) zone.uplink_rate = uplink_rate.value_or(zone.uplink_rate);
   for (NodeIndex i = 0; i < nodes.size(); ++i) config.zones[nodes[i].zone].nodes.push_back(i);
+  for (auto i = static_cast<NodeIndex>(nodes.size()); i < config.node_count; ++i)
+    config.zones[i % zone_count].nodes.push_back(i);
   return config;
 }
 
@@ -229,6 +266,9 @@ std::string JobPlan::describe() const {
       in_mib(blob_bytes), nodes.size(), in_mbit(healthy_rate), slow, origin_rate / healthy_rate,
       zone_count);
   if (uplink_rate) line += fmt::format(" (uplink x{:.0f})", *uplink_rate / healthy_rate);
+  if (idle_count > 0) line += fmt::format(", {} idle", idle_count);
+  if (stall_share > 0) line += ", stalls";
+  if (has_files) line += has_segments ? ", segments" : ", files";
   line += fmt::format(", starts in {:.2f} s;", to_seconds(start_spread));
   for (const auto& [role, count] : roles) line += fmt::format(" {}={}", role, count);
   return line + fmt::format("; {} {} slices, {} x {} MiB at once, gap {:.0f} ms", slice_count,

@@ -77,6 +77,8 @@ struct JobChoices {
   bool is_each_zone_held = false;
   bool are_slow_first = false;
   bool zones_use_origin = false;
+  /// Also draws stalls, clusters of up to 256, idle members, layers and segments.
+  bool is_wide = false;
 };
 
 struct JobPlan {
@@ -95,10 +97,16 @@ struct JobPlan {
   bool zones_use_origin = false;  ///< transfer.cross_zone: origin
   bool has_files = false;         ///< each range is a blob of its own
   bool slows_at_start = false;    ///< slow nodes were healthy when they tested their links
+  bool has_segments = false;      ///< the files are the segments of an S3 object
+  std::size_t idle_count = 0;     ///< further members, which neither hold nor read
+  double stall_share = 0;    ///< of the sends on a busy uplink: their connection stops for 200 ms
+  bool uses_offers = false;  ///< see ClusterView::uses_offers
 
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
   /// Replaces the blob with files, of which each reader takes several at a time.
   void cut_into(std::uint64_t files, std::size_t at_once);
+  /// The same for files that end at these offsets. The last is the blob's size.
+  void cut_at(const std::vector<std::uint64_t>& ends, std::size_t at_once);
   /// Stops the readers at random moments. The bounds on bytes do not hold for such a job.
   void draw_stops();
   [[nodiscard]] SwarmWorldConfig world_config() const;

@@ -32,12 +32,12 @@ class JobRun {
   }
 
   JobResult play() {
-    for (NodeIndex i = 0; i < world_.size() && !plan_.slows_at_start; ++i)
+    for (NodeIndex i = 0; i < plan_.nodes.size() && !plan_.slows_at_start; ++i)
       world_.set_rates(i, plan_.nodes[i].port_rates());
     world_.run_until(job_begin);
     world_.reset_traffic();
     std::vector<std::uint64_t> sent_before(world_.size());
-    for (NodeIndex i = 0; i < world_.size(); ++i) sent_before[i] = world_.sent_bytes(i);
+    for (NodeIndex i = 0; i < plan_.nodes.size(); ++i) sent_before[i] = world_.sent_bytes(i);
     if (traces_) {
       world_.observe([this](NodeIndex node, std::optional<NodeIndex> peer,
                             const transfer::ExchangeOutput& output) {
@@ -45,7 +45,7 @@ class JobRun {
         if (!text.empty()) trace(node, peer ? fmt::format("> n{} {}", *peer, text) : text);
       });
     }
-    for (NodeIndex i = 0; i < world_.size(); ++i) start(i);
+    for (NodeIndex i = 0; i < plan_.nodes.size(); ++i) start(i);
     const TimePoint deadline = job_begin + budget();
     world_.run_until_done(budget());
     // What a node is sent after its last read counts too.
@@ -54,7 +54,7 @@ class JobRun {
       world_.run_until(world_.now() + quiet_time);
     }
     world_.check_invariants();
-    for (NodeIndex i = 0; i < world_.size(); ++i) {
+    for (NodeIndex i = 0; i < plan_.nodes.size(); ++i) {
       result_.nodes[i].traffic = world_.traffic(i);
       result_.nodes[i].sent_bytes = world_.sent_bytes(i) - sent_before[i];
       if (world_.is_up(i)) result_.nodes[i].stats = world_.stats(i);
@@ -71,12 +71,12 @@ class JobRun {
   [[nodiscard]] Duration budget() const {
     const double slowest = std::ranges::min_element(plan_.nodes, {}, &JobNode::rate)->rate;
     return 60s + plan_.start_spread +
-           from_seconds(static_cast<double>(blob_.size * world_.size()) / slowest);
+           from_seconds(static_cast<double>(blob_.size * plan_.nodes.size()) / slowest);
   }
 
   [[nodiscard]] std::uint64_t received_bytes() const {
     std::uint64_t bytes = 0;
-    for (NodeIndex i = 0; i < world_.size(); ++i) bytes += world_.traffic(i).received();
+    for (NodeIndex i = 0; i < plan_.nodes.size(); ++i) bytes += world_.traffic(i).received();
     return bytes;
   }
 
@@ -112,6 +112,7 @@ class JobRun {
     const JobNode& node = plan_.nodes[index];
     trace(index, fmt::format("Read {:.3f}-{:.3f} MiB at {:.4f}", in_mib(range.begin),
                              in_mib(range.end), to_seconds(at - job_begin)));
+    if (plan_.has_segments) world_.mark_segment(blob_of(range));
     world_.request(index, blob_of(range),
                    node.pattern == ReadPattern::whole ? std::nullopt : std::optional(range), at,
                    [this, index, range](const SwarmRead& read) {
@@ -133,6 +134,7 @@ class JobRun {
                              in_mib(read.range.begin), in_mib(read.range.end), read.is_sparse,
                              read.is_intact, read.error.has_value()));
     if (read.reader != ReaderId{} && !read.is_sparse) result.asked_for_all = true;
+    result.worst_gap = std::max(result.worst_gap, read.worst_gap);
     if (read.is_intact) result.read_bytes += read.range.size();
     if (result.read_bytes == node.read_bytes()) result.time = world_.now() - job_begin - node.start;
     request_next(index, world_.now() + plan_.range_gap);

@@ -9,6 +9,7 @@ struct JobNodeResult {
   std::optional<Duration> time;  ///< from its own start until all its reads had the right bytes
   std::uint64_t read_bytes = 0;  ///< of the reads that ended with the right bytes
   std::uint64_t sent_bytes = 0;  ///< control messages included
+  Duration worst_gap{};          ///< of its reads, see SwarmRead
   bool asked_for_all = false;    ///< one of its readers was not sparse
   SwarmWorld::Traffic traffic;
   transfer::ExchangeStats stats;

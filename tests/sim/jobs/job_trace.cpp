@@ -34,6 +34,13 @@ std::string describe_item(const Item& item) {
   if constexpr (requires { ChunkIndex{item.chunks.front()}; }) {
     for (const ChunkIndex chunk : item.chunks) add("chunk", chunk);
   }
+  if constexpr (requires { item.piece.first; }) add("first", item.piece.first);
+  if constexpr (requires { item.piece.first; }) add("cells", item.piece.size());
+  if constexpr (requires { item.is_full; }) add("full", item.is_full);
+  if constexpr (requires { item.need; }) add("need", item.need.count());
+  if constexpr (requires { item.overdue; }) add("overdue", item.overdue.count());
+  if constexpr (requires { item.rarest; }) add("first", item.rarest.front().cells.first);
+  if constexpr (requires { item.rarest; }) add("generation", item.rarest.front().generation);
   if constexpr (requires { item.grants; }) {
     for (const auto& grant : item.grants) add("extent", grant.extent);
   }

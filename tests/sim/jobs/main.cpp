@@ -21,6 +21,8 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --trace        each read, message and origin request
   --quiet        only the summary
   --stops        the readers are stopped at random moments, and ask again
+  --offers       the nodes offer and take pieces, instead of relaying stripes
+  --wide         also draws stalls, up to 256 nodes, idle members, layers and segments
   --nodes-max=N  draws up to N nodes instead of 16
 These replace a drawn value:
   --nodes=N --mib=N --mbit=N --zones=N --holders=N --slow=N --spread-ms=N
@@ -36,7 +38,7 @@ The exit status is 1 if a read did not finish, a resource leaked or a byte bound
 
 struct Options {
   std::uint64_t first = 1, last = 0;
-  bool table = false, trace = false, quiet = false, stops = false;
+  bool table = false, trace = false, quiet = false, stops = false, offers = false;
   JobChoices choices;
 };
 
@@ -77,6 +79,8 @@ bool parse_argument(std::string_view text, Options& options) {
   if (text == "--table") return options.table = true;
   if (text == "--trace") return options.trace = true;
   if (text == "--stops") return options.stops = true;
+  if (text == "--offers") return options.offers = true;
+  if (text == "--wide") return options.choices.is_wide = true;
   if (text == "--quiet") return options.quiet = true;
   if (const auto equals = text.find('='); equals != std::string_view::npos)
     return parse_choice(text.substr(0, equals), text.substr(equals + 1), options.choices);
@@ -114,6 +118,10 @@ class Summary {
       const JobNodeResult& got = result.nodes[i];
       if (!got.time) continue;
       const std::string pattern(name_of(node.pattern));
+      sample("longest wait, s", to_seconds(got.worst_gap));
+      if (node.pattern != ReadPattern::header)
+        sample("inputs per MiB received", static_cast<double>(got.traffic.inputs) /
+                                              std::max(1.0, in_mib(got.traffic.received())));
       if (node.pattern == ReadPattern::header) {
         sample("header: MiB received", in_mib(got.traffic.received()));
         sample("header: seconds", to_seconds(*got.time));
@@ -135,7 +143,15 @@ class Summary {
                  values.front().first, values[values.size() / 2].first,
                  values[values.size() * 95 / 100].first, values.back().first, values.back().second);
     }
-    fmt::print("\n{} of {} seeds failed\n", failed_.size(), seed_count_);
+    const auto& healthy = samples_["time/bound healthy"];
+    const auto over = [&](double ratio) {
+      return std::ranges::count_if(healthy,
+                                   [&](const auto& sample) { return sample.first > ratio; });
+    };
+    fmt::print(
+        "\nOf {} healthy nodes, {} take over 1.35 times their bound, {} over 2 and {} over 6\n",
+        healthy.size(), over(1.35), over(2), over(6));
+    fmt::print("{} of {} seeds failed\n", failed_.size(), seed_count_);
     for (const auto& [kind, seeds] : violations_) {
       const auto end = std::ranges::next(seeds.begin(), 16, seeds.end());
       fmt::print("{:36} {:4} seeds: {}{}\n", kind, seeds.size(), fmt::join(seeds.begin(), end, " "),
@@ -152,6 +168,21 @@ class Summary {
   std::map<std::string, std::vector<std::pair<double, std::uint64_t>>> samples_;  ///< value, seed
 };
 
+void print_misses(const JobPlan& plan, const JobResult& result) {
+  std::vector<double> ratios;
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    const JobNode& node = plan.nodes[i];
+    const auto& time = result.nodes[i].time;
+    if (!time || node.rate < plan.healthy_rate || node.pattern == ReadPattern::header) continue;
+    const double ratio = to_seconds(*time) / to_seconds(time_bound(plan, node));
+    if (ratio > 1.35) ratios.push_back(ratio);
+  }
+  if (ratios.empty()) return;
+  fmt::print("  {} over 1.35, {} over 2, at worst {:.2f}\n", ratios.size(),
+             std::ranges::count_if(ratios, [](double ratio) { return ratio > 2; }),
+             std::ranges::max(ratios));
+}
+
 }  // namespace
 
 int main(int count, char** arguments) {
@@ -166,12 +197,14 @@ int main(int count, char** arguments) {
   Summary summary;
   for (std::uint64_t seed = options.first; seed <= options.last; ++seed) {
     JobPlan plan = JobPlan::draw(seed, options.choices);
+    plan.uses_offers = options.offers;
     if (options.stops) plan.draw_stops();
     if (!options.quiet) fmt::print("{}\n", plan.describe());
     const JobResult result = run_job(plan, options.trace);
     summary.add(plan, result);
     if (options.quiet) continue;
     if (options.table || is_single) fmt::print("{}", job_table(plan, result));
+    print_misses(plan, result);
     for (const JobViolation& violation : violations_of(plan, result))
       fmt::print("  FAILED {}: {}\n", violation.kind, violation.detail);
   }

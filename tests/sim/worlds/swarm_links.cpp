@@ -51,8 +51,9 @@ void SwarmLinks::close(PipeIndex index) {
 void SwarmLinks::send(PipeIndex index, Message message) {
   Pipe& pipe = pipes_[index];
   WAGGLE_ASSERT(pipe.open);
+  message.number = ++sent_count_;
   (message.is_control ? pipe.controls : pipe.payloads).push_back(std::move(message));
-  fill_socket(pipe);
+  if (!ports_[pipe.from].is_queue_short) fill_socket(pipe);
   make_ready(index);
 }
 
@@ -128,6 +129,11 @@ void SwarmLinks::fill_socket(Pipe& pipe) {
     if (message.taken) events_.after(Duration{0}, std::exchange(message.taken, nullptr));
     pipe.socket.push_back(std::move(message));
   };
+  if (ports_[pipe.from].is_queue_short) {
+    if (pipe.socket.empty() && pipe.controls.empty()) take(pipe.payloads);
+    while (!pipe.controls.empty()) take(pipe.controls);
+    return;
+  }
   while (pipe.socket_bytes < config_.socket_bytes &&
          (!pipe.controls.empty() || !pipe.payloads.empty())) {
     while (!pipe.controls.empty()) take(pipe.controls);
@@ -149,23 +155,31 @@ void SwarmLinks::fill_socket(Pipe& pipe) {
 
 void SwarmLinks::make_ready(PipeIndex index) {
   Pipe& pipe = pipes_[index];
-  if (pipe.ready || pipe.held || pipe.lost || pipe.socket.empty()) return;
+  if (pipe.ready || pipe.held || pipe.lost || pipe.is_empty()) return;
   pipe.ready = true;
   PortState& port = ports_[pipe.from];
   port.ready.push_back(index);
   if (!port.busy) serve(pipe.from);
 }
 
+std::uint64_t SwarmLinks::place_of(const Pipe& pipe) {
+  if (!pipe.socket.empty()) return 0;
+  return pipe.controls.empty() && !pipe.payloads.empty() ? 1 + pipe.payloads.front().number : 1;
+}
+
 // The next pipe in turn whose receiver has room; when none has, the first one that will have.
 void SwarmLinks::serve(Port number) {
   PortState& port = ports_[number];
   if (port.stopped) return;
+  if (port.is_queue_short && port.ready.size() > 1)
+    std::ranges::stable_sort(port.ready, {},
+                             [this](PipeIndex index) { return place_of(pipes_[index]); });
   TimePoint earliest = TimePoint::max();
   for (std::size_t looked = port.ready.size(); looked > 0; --looked) {
     const PipeIndex index = port.ready.front();
     port.ready.pop_front();
     Pipe& pipe = pipes_[index];
-    if (pipe.held || pipe.lost || pipe.socket.empty()) {
+    if (pipe.held || pipe.lost || pipe.is_empty()) {
       pipe.ready = false;
       continue;
     }
@@ -208,6 +222,7 @@ void SwarmLinks::transmit(PipeIndex index) {
     return from_seconds(static_cast<double>(bytes) / rate);
   };
   pipe.turned_away.reset();
+  if (port.is_queue_short) fill_socket(pipe);
   // Small messages share a turn, which has room for a frame's seal and announcement.
   const std::uint64_t turn_bytes = segment_bytes(pipe.from) + 256;
   std::uint64_t bytes = 0;
@@ -242,10 +257,10 @@ void SwarmLinks::transmit(PipeIndex index) {
       }
     });
   }
-  fill_socket(pipe);
+  if (!port.is_queue_short) fill_socket(pipe);
   pipe.ready = false;
   if (!port.ready.empty() && prng_.chance(config_.timeouts)) lose(index);
-  if (!pipe.held && !pipe.lost && !pipe.socket.empty()) {
+  if (!pipe.held && !pipe.lost && !pipe.is_empty()) {
     pipe.ready = true;
     port.ready.push_back(index);
   }

@@ -54,6 +54,7 @@ class SwarmLinks {
     std::uint64_t group = relayed_group;  ///< for recall()
     std::function<void()> arrived;
     std::function<void()> taken;  ///< by the socket, which frees the sender's queue; optional
+    std::uint64_t number = 0;     ///< set by send()
   };
 
   SwarmLinks(EventQueue& events, const SwarmLinkConfig& config, std::vector<PortRates> ports);
@@ -76,6 +77,9 @@ class SwarmLinks {
   /// A held pipe takes no turn: its receiver does not read.
   void hold(PipeIndex pipe, bool held);
 
+  /// The port's driver gives the kernel a payload only when the one before has left or is stuck. So
+  /// payloads leave in the order of send(), and control messages wait for one of them at most.
+  void keep_queue_short(Port port) { ports_[port].is_queue_short = true; }
   void set_rates(Port port, const PortRates& rates) { ports_[port].rates = rates; }
   /// Nothing leaves it or gets there any more, and its pipes stay open.
   void stop(Port port) { ports_[port].stopped = true; }
@@ -101,6 +105,10 @@ class SwarmLinks {
     std::uint64_t socket_bytes = 0;
     std::optional<TimePoint> turned_away;  ///< since then, by a full port
     bool lost = false;                     ///< waits for a retransmission
+
+    [[nodiscard]] bool is_empty() const {
+      return socket.empty() && controls.empty() && payloads.empty();
+    }
   };
   struct Leaf {
     double rate = 0;
@@ -110,7 +118,7 @@ class SwarmLinks {
     PortRates rates;
     std::optional<std::size_t> leaf;
     TimePoint up_free{}, down_free{};
-    bool busy = false, stopped = false;
+    bool busy = false, stopped = false, is_queue_short = false;
     std::uint64_t wake = 0;  ///< number of the wake-up that counts
     std::deque<PipeIndex> ready;
     std::uint64_t sent = 0, received = 0;
@@ -122,6 +130,8 @@ class SwarmLinks {
   TimePoint cross_leaves(const Pipe& pipe, std::uint64_t bytes);
   void fill_socket(Pipe& pipe);
   void make_ready(PipeIndex index);
+  /// The pipe's place in the order of a port with a short queue.
+  [[nodiscard]] static std::uint64_t place_of(const Pipe& pipe);
   void serve(Port port);
   void transmit(PipeIndex index);
   void lose(PipeIndex index);
@@ -133,6 +143,7 @@ class SwarmLinks {
   std::vector<Leaf> leaves_;
   std::vector<Pipe> pipes_;
   std::vector<PipeIndex> free_;
+  std::uint64_t sent_count_ = 0;
 };
 
 }  // namespace waggle::sim

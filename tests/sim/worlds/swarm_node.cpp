@@ -145,14 +145,20 @@ void SwarmNode::open(const Blob& blob, std::optional<BlobRange> range,
 
   const bool is_lazy = range && (range->size() <= lazy_range_bytes_max ||
                                  !ReadRuns::is_nearly_all(range->size(), blob.size));
-  const auto swarm = exchange_.open(now(), {blob.digest, "http://registry.test:5000"},
-                                    is_lazy ? std::optional(blob.size) : std::nullopt);
+  const bool is_segment = world_.stand_ins_.contains(blob.digest);
+  transfer::SwarmKey key{blob.digest, "http://registry.test:5000"};
+  if (is_segment && !announced_size(blob.digest))
+    key = {world_.stand_ins_.at(blob.digest), exchange_.provisional_origin(key.origin)};
+  const auto swarm =
+      exchange_.open(now(), key, is_lazy || is_segment ? std::optional(blob.size) : std::nullopt);
   WAGGLE_ASSERT(swarm);
   swarms_[*swarm] = blob;
   read.swarm = *swarm;
   read.reader = ReaderId{next_reader_++};
   if (range) plan_range(read, is_lazy);
-  exchange_.set_read_ahead(*swarm, transfer::ReadAhead::frugal);
+  if (is_segment) read.needs_proof = false;
+  exchange_.set_read_ahead(*swarm,
+                           is_segment ? transfer::ReadAhead::none : transfer::ReadAhead::frugal);
   if (range && !is_lazy) exchange_.expect_ranges(*swarm);
   exchange_.add_reader(now(), *swarm, read.reader, read.position, is_lazy,
                        read.is_sparse ? read.range.end : 0);
@@ -344,7 +350,8 @@ void SwarmNode::count_payload(NodeIndex sender, std::uint32_t bytes) {
 void SwarmNode::note_arrived(const Blob& blob, BlobRange range) {
   std::vector<bool>& frames = arrived_[blob.digest];
   frames.resize(blob.size / frame_bytes + 1);
-  for (std::uint64_t at = range.begin; at < range.end; at += frame_bytes)
+  for (std::uint64_t at = range.begin / frame_bytes * frame_bytes; at < range.end;
+       at += frame_bytes)
     frames.at(at / frame_bytes) = true;
 }
 

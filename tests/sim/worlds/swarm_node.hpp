@@ -54,6 +54,7 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   [[nodiscard]] std::uint64_t zone(const NodeId& node) const override;
   [[nodiscard]] bool index_ready() const override { return true; }
+  [[nodiscard]] bool uses_offers() const override { return world_.config_.uses_offers; }
 
  private:
   struct Fetch {
@@ -86,6 +87,8 @@ class SwarmNode final : public transfer::ClusterView {
   void pump();
   void set_timer();
   void ended(FetchId id, transfer::FetchEnd::Kind kind);
+  /// Of one request to the origin.
+  [[nodiscard]] std::uint64_t clamped_window_bytes() const;
   void fill_pipe(FetchId id, Fetch& fetch);
   void arrived(FetchId id, std::uint64_t bytes);
   void read_on(FetchId id);

@@ -13,6 +13,8 @@ constexpr Duration relay_look = 5ms;
 constexpr Duration core_backlog_max = 2ms;  ///< beyond that a read has to wait for its turn
 constexpr std::uint64_t read_bytes = 2 * limits::MiB;  ///< at most, as in FetchDriver
 constexpr std::uint32_t chunks_in_store_max = 4;
+constexpr Duration clamped_queue = 8ms;
+constexpr std::uint64_t clamped_window_min = 16 * limits::KiB;
 
 /// Linux tunes a receive window to twice what arrives in a round trip, up to half of tcp_rmem.
 std::uint64_t window_bytes(const SwarmWorldConfig& config) {
@@ -50,9 +52,24 @@ void SwarmNode::run(const transfer::StartFetch& start) {
   });
 }
 
+// Answers to offers would wait behind the origin's bytes in a full port. So the driver limits the
+// receive windows of all requests together to a round trip and a short queue.
+std::uint64_t SwarmNode::clamped_window_bytes() const {
+  const std::uint64_t rate = exchange_.stats().link_rate;
+  if (!uses_offers() || rate == 0) return UINT64_MAX;
+  const auto is_open = [](const auto& entry) {
+    return entry.second.pipe && entry.second.read_at < entry.second.stop;
+  };
+  const auto count = std::max<std::ptrdiff_t>(1, std::ranges::count_if(fetches_, is_open));
+  const Duration time = (2 * world_.config_.link.delay + clamped_queue) / count;
+  return std::max(clamped_window_min,
+                  static_cast<std::uint64_t>(static_cast<double>(rate) * to_seconds(time)));
+}
+
 void SwarmNode::fill_pipe(FetchId id, Fetch& fetch) {
-  const std::uint64_t window = window_bytes(world_.config_);
-  const std::uint64_t segment = world_.links_.segment_bytes(world_.origin_port());
+  const std::uint64_t window = std::min(window_bytes(world_.config_), clamped_window_bytes());
+  const std::uint64_t segment =
+      std::min(world_.links_.segment_bytes(world_.origin_port()), window / 2);
   while (!fetch.is_paced && fetch.at < fetch.stop && fetch.at - fetch.read_at < window) {
     const std::uint64_t bytes = std::min(segment, fetch.stop - fetch.at);
     fetch.at += bytes;

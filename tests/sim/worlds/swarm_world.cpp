@@ -30,6 +30,8 @@ SwarmWorld::SwarmWorld(const SwarmWorldConfig& config)
       prng_(mix_seed(config.seed ^ 0x737761726dU)),
       nodes_(config.node_count),
       zones_(config.node_count) {
+  for (Port port = 0; config.uses_offers && port < config.node_count; ++port)
+    links_.keep_queue_short(port);
   for (std::size_t i = 0; i < config.zones.size(); ++i) {
     links_.add_leaf(config.zones[i].nodes, config.zones[i].uplink_rate);
     for (const NodeIndex node : config.zones[i].nodes) zones_[node] = i + 1;
@@ -95,6 +97,12 @@ void SwarmWorld::hang_up(NodeIndex index, TimePoint at, bool closes) {
   events_.at(at, [this, index, closes] {
     if (nodes_[index]) nodes_[index]->hang_up(closes);
   });
+}
+
+void SwarmWorld::mark_segment(const Blob& blob) {
+  const Digest stand_in = sha256_of(blob.digest.to_wire());
+  stand_ins_[blob.digest] = stand_in;
+  blobs_[stand_in] = blob;
 }
 
 void SwarmWorld::hold(NodeIndex index, const Blob& blob) {

@@ -69,6 +69,7 @@ struct SwarmWorldConfig {
   bool zones_use_origin = false;                        ///< transfer.cross_zone: origin
   bool tests_links = false;  ///< otherwise transfer.link_rate states the rate of `node`
   std::map<NodeIndex, std::uint64_t> stated_rates{};  ///< replaces both for these nodes
+  bool uses_offers = false;                           ///< see ClusterView::uses_offers
 };
 
 /// The bytes [begin, end) of a blob.
@@ -114,6 +115,8 @@ class SwarmWorld {
   /// The clients of `node` hang up at `at`. With `closes`, their swarms end at once, as after a
   /// stopped job.
   void hang_up(NodeIndex node, TimePoint at, bool closes);
+  /// The blob is a segment of an object: until a holder is known, its swarms are provisional.
+  void mark_segment(const Blob& blob);
   /// `node` holds it, and everybody knows.
   void hold(NodeIndex node, const Blob& blob);
   /// kill -9: sessions are reset, members learn of it later. Now or at `at`.
@@ -189,7 +192,8 @@ class SwarmWorld {
   std::unordered_map<NodeId, NodeIndex> indexes_;
   std::vector<NodeId> members_;  ///< as everybody sees them, sorted
   std::map<Digest, std::vector<NodeIndex>> holders_;
-  std::map<Digest, Blob> blobs_;
+  std::map<Digest, Blob> blobs_;        ///< also by their stand-ins
+  std::map<Digest, Digest> stand_ins_;  ///< of segments
   std::map<Digest, std::vector<Midstate>> midstates_;
   std::vector<std::unique_ptr<SwarmNode>> nodes_;
   std::vector<std::uint64_t> zones_;  ///< by node; 0: none

@@ -21,6 +21,8 @@ unit_programs += {'transfer': {'sources': files(
   'multicast/group_test.cpp',
   'multicast/multicast_parts_test.cpp',
   'multicast/multicast_seal_test.cpp',
+  'offers/cell_set_test.cpp',
+  'offers/supply_test.cpp',
   'origin/lazy_reads_test.cpp',
   'origin/origin_parts_test.cpp',
   'origin/quota_test.cpp',

@@ -154,7 +154,7 @@ class WriteSync {
   TimePoint started_at_;
   TimePoint writing_until_ = TimePoint::min();
   TimePoint last_input_{};
-  TimePoint resumed_at_{};  ///< after the start or the last stall
+  TimePoint resumed_at_{};   ///< after the start or the last stall
   TimePoint gap_news_at_{};  ///< of the last event that may let a gap close
   content::Coverage coverage_;
   bool is_active_ = false;

@@ -1,0 +1,80 @@
+// Peers learn of a shrinking need from the answers to their offers. All else is news for them.
+#include "transfer/offers/demand.hpp"
+
+#include "base/assert.hpp"
+
+namespace waggle::transfer {
+
+CellSet Demand::wanted_by_readers() const {
+  const BlobLayout& layout = blob_.layout();
+  if (!readers_.are_sparse()) return CellSet(cells_of(layout, 0, layout.chunk_count()));
+  CellSet wanted;
+  for (auto first = readers_.next_wanted(0); first;) {
+    std::uint32_t end = *first + 1;
+    while (end < layout.chunk_count() && readers_.wants(ChunkIndex{end})) ++end;
+    wanted.add(cells_of(layout, *first, end));
+    first = end < layout.chunk_count() ? readers_.next_wanted(end) : std::nullopt;
+  }
+  return wanted;
+}
+
+bool Demand::update(bool is_active) {
+  const BlobLayout& layout = blob_.layout();
+  CellSet fetching;
+  for (const auto& [id, fetch] : fetches_.all()) {
+    if (!fetch.canceled && !fetch.is_hedge && fetch.next < fetch.end)
+      fetching.add(cells_of(layout, fetch.next, fetch.end));
+  }
+  const std::tuple basis(readers_.version(), is_active, readers_.are_sparse());
+  if (basis_ == basis && fetching == fetching_) return std::exchange(has_news_, false);
+  if (std::exchange(basis_, basis) != basis) {
+    wanted_ = is_active ? wanted_by_readers() : CellSet();
+    failed_ = {};
+    for (const auto& [chunk, count] : arriving_.failures()) {
+      if (!blob_.has(chunk)) failed_.add(cells_of(layout, chunk));
+      if (arriving_.is_pull_only(chunk)) wanted_.remove(cells_of(layout, chunk));
+    }
+  }
+  has_news_ = has_news_ || (fetching - secured_) != (fetching_ - secured_);
+  fetching_ = std::move(fetching);
+  const CellSet before = std::exchange(need_, wanted_ - secured_ - fetching_);
+  return std::exchange(has_news_, false) || before != need_;
+}
+
+void Demand::mark_overdue(TimePoint now, Duration patience) {
+  CellSet overdue;
+  for (const auto& [id, reader] : readers_.all()) {
+    const auto chunk = readers_.next_chunk(reader);
+    if (chunk && !reader.is_ahead && now - reader.verified_since >= patience)
+      overdue.add(cells_of(blob_.layout(), *chunk));
+  }
+  has_news_ = has_news_ || (overdue - overdue_).first_in(need_);
+  overdue_ = (overdue_ | overdue) & need_;
+}
+
+void Demand::secure(CellRun run) {
+  secured_.add(run);
+  need_.remove(run);
+}
+
+void Demand::lose(CellRun run) {
+  secured_.remove(run);
+  need_ = need_ | ((CellSet(run) & wanted_) - fetching_);
+  basis_.reset();
+  has_news_ = true;
+}
+
+void Demand::reset() {
+  wanted_ = secured_ = fetching_ = need_ = overdue_ = failed_ = {};
+  basis_.reset();
+  has_news_ = true;
+}
+
+Cell Demand::oldest_wait() const {
+  const auto& windows = readers_.picker().windows();
+  return windows.empty() ? 0 : cells_of(blob_.layout(), ChunkIndex{windows.front().first}).first;
+}
+
+void Demand::check_invariants() const { WAGGLE_ASSERT(need_ == wanted_ - secured_ - fetching_); }
+
+}  // namespace waggle::transfer

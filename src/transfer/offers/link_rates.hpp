@@ -1,0 +1,53 @@
+// What the scheduler concludes from link tests: the size of a piece, and who is slower than whom.
+#pragma once
+
+#include "base/time.hpp"
+#include "transfer/offers/offer_messages.hpp"
+#include "transfer/waves/status_board.hpp"
+
+#include <algorithm>
+#include <bit>
+
+namespace waggle::transfer {
+
+/// [bytes/s]. A link that has not been tested counts as 1 Gb/s.
+[[nodiscard]] inline double rate_of(const NodeStatus& node) {
+  return node.rate > 0 ? static_cast<double>(node.rate) : 125e6;
+}
+
+[[nodiscard]] inline bool is_slower(const NodeStatus& node, const NodeStatus& other) {
+  return node.is_slow && is_clearly_faster(other.rate, node.rate);
+}
+
+[[nodiscard]] inline Duration link_time(const NodeStatus& node, std::uint64_t cells) {
+  return from_seconds(static_cast<double>(cells * cell_bytes) / rate_of(node));
+}
+
+/// A hop takes about ten pieces' time, so they are small beside the blob. Each costs four inputs
+/// of the core thread, so they last at least some hundred microseconds.
+[[nodiscard]] inline std::uint32_t piece_cells_for(const NodeStatus& node,
+                                                   const BlobLayout& layout) {
+  constexpr double pieces_per_blob = 2048;
+  constexpr double piece_seconds_min = 0.0006;
+  constexpr double piece_seconds_max = 0.004;
+  const double bytes =
+      std::clamp(static_cast<double>(layout.size()) / pieces_per_blob,
+                 rate_of(node) * piece_seconds_min, rate_of(node) * piece_seconds_max);
+  const std::uint64_t most =
+      std::min<std::uint64_t>(piece_cells_max, layout.chunk_bytes() / cell_bytes);
+  const auto cells = static_cast<std::uint64_t>(bytes) / cell_bytes;
+  return static_cast<std::uint32_t>(std::bit_floor(std::clamp<std::uint64_t>(cells, 1, most)));
+}
+
+/// The piece that begins at `first`: the cells in a row up to the next multiple of its size.
+[[nodiscard]] inline CellRun piece_at(const CellSet& cells, Cell first, std::uint32_t piece_cells) {
+  return cells.run_from(first, (first / piece_cells + 1) * piece_cells);
+}
+
+/// Needed cells before the result are *awaited*: a reader gets to them soon.
+[[nodiscard]] inline Cell awaited_end(const CellSet& need, std::uint32_t piece_cells) {
+  constexpr std::uint64_t awaited_pieces = 256;
+  return need.after(awaited_pieces * piece_cells);
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,102 @@
+// A NEED goes out when the need grows, not for each piece.
+#include "transfer/offers/need_announcer.hpp"
+
+#include "transfer/map_helpers.hpp"
+#include "transfer/offers/link_rates.hpp"
+
+namespace waggle::transfer {
+
+NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
+                             const CandidateSet& candidates, const PeerSet& peers,
+                             const Demand& demand, const ZoneImports& imports,
+                             const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
+                             OutputQueue& out)
+    : blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      demand_(demand),
+      imports_(imports),
+      doubts_(doubts),
+      blame_(blame),
+      list_(list),
+      out_(out) {}
+
+std::uint32_t NeedAnnouncer::piece_cells() const {
+  return piece_cells_for(candidates_.board().own(), blob_.layout());
+}
+
+NeedAnnouncer::Use NeedAnnouncer::use_of(TimePoint now, const SwarmPeer& peer) const {
+  if (!peer.counted || !peer.is_in_reach || late_.contains(peer.node) ||
+      blame_.is_set_aside(now, peer.node))
+    return Use::none;
+  const StatusBoard& board = candidates_.board();
+  if (has_level_holder_ && is_slower(board.of(peer.node), board.own())) return Use::overdue;
+  return candidates_.is_far(peer.node) ? Use::imports : Use::all;
+}
+
+CellSet NeedAnnouncer::need_for(Use use) const {
+  if (use == Use::none) return {};
+  if (use == Use::all) return demand_.need();
+  return demand_.need() &
+         (use == Use::imports ? imports_.leased() | demand_.overdue() : demand_.overdue());
+}
+
+CellSet NeedAnnouncer::need_from(TimePoint now, const SwarmPeer& peer) const {
+  return need_for(use_of(now, peer));
+}
+
+void NeedAnnouncer::set_late(const NodeId& node, bool is_late) {
+  if (is_late) {
+    late_.insert(node);
+  } else if (late_.erase(node) > 0) {
+    repeat_to(node);
+  }
+}
+
+void NeedAnnouncer::review_peers(TimePoint now) {
+  const StatusBoard& board = candidates_.board();
+  has_level_holder_ = std::ranges::any_of(peers_.all(), [&](const auto& entry) {
+    const SwarmPeer& peer = entry.second;
+    return peer.all && peer.counted && peer.is_in_reach &&
+           !is_slower(board.of(peer.node), board.own());
+  });
+  std::erase_if(told_, [&](const auto& entry) { return peers_.find(entry.first) == nullptr; });
+  for (const auto& [node, peer] : peers_.all()) {
+    const Use* told = find_in(told_, node);
+    if (told == nullptr || *told != use_of(now, peer)) repeat_to(node);
+  }
+}
+
+void NeedAnnouncer::announce(TimePoint now, bool to_all) {
+  const bool is_prefetch = readers_.are_all_prefetch() || readers_.are_all_ahead();
+  to_all = std::exchange(was_prefetch_, is_prefetch) != is_prefetch || to_all;
+  if (!to_all && untold_.empty()) return;
+  NeedMessage message{.tag = blob_.tag(),
+                      .wanted = demand_.wanted() - demand_.secured(),
+                      .expected = demand_.secured() | demand_.fetching() | imports_.leased(),
+                      .overdue = demand_.overdue(),
+                      .piece_cells = piece_cells(),
+                      .is_prefetch = is_prefetch,
+                      .is_partial = readers_.are_partial(),
+                      .is_in_order = readers_.are_in_order()};
+  const auto tell = [&](const SwarmPeer& peer) {
+    if (!peer.counted) return;
+    const Use use = told_[peer.node] = use_of(now, peer);
+    message.need = need_for(use);
+    message.verified_only =
+        doubts_.is_doubted(peer.node) ? CellSet({0, cells_max}) : demand_.failed();
+    out_.send(peer.session, message);
+    if (peer.all && !list_.has_links() && !message.need.empty()) list_.request(now, peer);
+  };
+  const std::set<NodeId> untold = std::exchange(untold_, {});
+  if (to_all) {
+    for (const auto& [node, peer] : peers_.all()) tell(peer);
+    return;
+  }
+  for (const NodeId& node : untold) {
+    if (const SwarmPeer* peer = peers_.find(node)) tell(*peer);
+  }
+}
+
+}  // namespace waggle::transfer

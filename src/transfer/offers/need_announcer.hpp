@@ -1,0 +1,63 @@
+// What one swarm wants of each peer, and the NEED messages that say so.
+#pragma once
+
+#include "transfer/offers/demand.hpp"
+#include "transfer/offers/piece_blame.hpp"
+#include "transfer/offers/zone_imports.hpp"
+#include "transfer/verify/midstate_list.hpp"
+
+#include <map>
+#include <set>
+
+namespace waggle::transfer {
+
+class NeedAnnouncer {
+ public:
+  NeedAnnouncer(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
+                const PeerSet& peers, const Demand& demand, const ZoneImports& imports,
+                const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
+                OutputQueue& out);
+
+  /// The part of the need that may be taken from this peer.
+  [[nodiscard]] CellSet need_from(TimePoint now, const SwarmPeer& peer) const;
+  /// True if these cells are taken from the peer only once it has verified them.
+  [[nodiscard]] bool asks_verified(const NodeId& node, CellRun piece) const {
+    return doubts_.is_doubted(node) || demand_.failed().overlaps(piece);
+  }
+  /// In cells.
+  [[nodiscard]] std::uint32_t piece_cells() const;
+
+  /// Nothing is taken from a node while it owes a piece that has timed out.
+  void set_late(const NodeId& node, bool is_late);
+  /// The node is told again at the next announce().
+  void repeat_to(const NodeId& node) { untold_.insert(node); }
+  /// Due after peers or their rates have changed, and on each tick.
+  void review_peers(TimePoint now);
+  /// @param to_all  the need has changed
+  void announce(TimePoint now, bool to_all);
+
+ private:
+  enum class Use : std::uint8_t { all, imports, overdue, none };
+
+  [[nodiscard]] Use use_of(TimePoint now, const SwarmPeer& peer) const;
+  [[nodiscard]] CellSet need_for(Use use) const;
+
+  const BlobState& blob_;
+  const ReaderSet& readers_;
+  const CandidateSet& candidates_;
+  const PeerSet& peers_;
+  const Demand& demand_;
+  const ZoneImports& imports_;
+  const PieceBlame& doubts_;
+  const BlameLedger& blame_;
+  MidstateList& list_;
+  OutputQueue& out_;
+
+  std::map<NodeId, Use> told_;
+  std::set<NodeId> untold_;
+  std::set<NodeId> late_;
+  bool has_level_holder_ = false;  ///< a complete peer that is not slower than this node
+  bool was_prefetch_ = false;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,63 @@
+// The scheduler's messages on a session. Format: docs/reference/wire-session.md.
+#pragma once
+
+#include "base/ids.hpp"
+#include "transfer/offers/cell_set.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// Each sending of a cell raises its generation at both ends, so it is about the logarithm of the
+/// cell's copies in a zone. The highest one stays.
+using Generation = std::uint8_t;
+inline constexpr Generation generation_max = 13;
+inline constexpr std::uint32_t piece_cells_max = limits::wide_frame_bytes_max / cell_bytes;
+
+/// What the sender wants of the receiver. It replaces the sender's earlier statement.
+struct NeedMessage {
+  SwarmTag tag;
+  CellSet need;
+  CellSet wanted{};         ///< by its readers, from anywhere, and not here yet
+  CellSet expected{};       ///< what the sender has or will get, so that others need not fetch it
+  CellSet overdue{};        ///< a reader has waited long for these
+  CellSet verified_only{};  ///< these are wanted only from a verified chunk
+  std::uint32_t piece_cells = 1;  ///< the most that it takes at once; a power of two
+  bool is_prefetch = false;
+  bool is_partial = false;   ///< see WantState
+  bool is_in_order = false;  ///< see WantRangesMessage
+};
+
+struct OfferedPiece {
+  CellRun cells;
+  Generation generation = generation_max;  ///< that its taker gets
+  bool operator==(const OfferedPiece&) const = default;
+};
+
+/// The sender has room for one piece.
+struct OfferMessage {
+  static constexpr std::size_t rarest_max = 6;
+
+  SwarmTag tag;
+  std::uint32_t serial = 0;
+  CellSet cells;                     ///< any of these may be taken
+  std::vector<OfferedPiece> rarest;  ///< the sender's choice among them, best first
+};
+
+/// The answer to every offer.
+struct TakeMessage {
+  SwarmTag tag;
+  std::uint32_t serial = 0;
+  CellRun piece{};       ///< within one chunk; empty: it takes nothing
+  bool is_full = false;  ///< it would have taken a piece, but has no room
+  CellSet need{};        ///< without the piece
+};
+
+/// The sender no longer has a piece that was taken from it.
+struct WithdrawMessage {
+  SwarmTag tag;
+  CellRun piece;
+};
+
+}  // namespace waggle::transfer

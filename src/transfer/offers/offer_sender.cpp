@@ -1,0 +1,261 @@
+// A TAKE is honoured even after its offer has timed out, because the taker counts on this node
+// alone.
+#include "transfer/offers/offer_sender.hpp"
+
+#include "base/assert.hpp"
+#include "base/timer_table.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/offers/link_rates.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+namespace {
+
+/// A cached blob that nobody needs is forgotten after one to two times this.
+constexpr Duration offer_sweep_period = std::chrono::seconds(5);
+/// A taker without room gets no offer for two of its pieces' time. That doubles up to this power.
+constexpr unsigned full_count_max = 4;
+/// After more declined offers in a row, common pieces are offered only every half piece's time.
+constexpr unsigned misses_max = 2;
+
+}  // namespace
+
+void OfferSender::attach(const SwarmTag& tag, const Digest& digest, const BlobLayout& layout,
+                         PieceStore& store) {
+  Blob& blob = blobs_[tag];
+  blob.digest = digest;
+  blob.layout = layout;
+  blob.store = &store;
+  blob.supply.remove({0, cells_max});
+}
+
+void OfferSender::detach(const SwarmTag& tag, bool is_cached) {
+  if (is_cached && blobs_.contains(tag)) {
+    blobs_.at(tag).store = nullptr;
+    return;
+  }
+  blobs_.erase(tag);
+  awake_.erase(tag);
+}
+
+void OfferSender::serve_cached(const SwarmTag& tag, const Digest& digest, std::uint64_t size) {
+  if (blobs_.contains(tag)) return;
+  Blob& blob = blobs_.emplace(tag, Blob{digest, BlobLayout(size)}).first->second;
+  blob.supply.add_verified(cells_of(blob.layout, 0, blob.layout.chunk_count()));
+}
+
+void OfferSender::blob_gone(const Digest& digest) {
+  std::erase_if(blobs_, [&](const auto& entry) {
+    const bool is_gone = entry.second.store == nullptr && entry.second.digest == digest;
+    if (is_gone) awake_.erase(entry.first);
+    return is_gone;
+  });
+}
+
+Supply& OfferSender::edit(const SwarmTag& tag) {
+  awake_.insert(tag);
+  return blobs_.at(tag).supply;
+}
+
+std::uint32_t OfferSender::piece_cells(const BlobLayout& layout) const {
+  return piece_cells_for(board_.own(), layout);
+}
+
+void OfferSender::describe(SessionId session, TakerLink& link) const {
+  const Session& entry = *out_.sessions().find(session);
+  link.is_far = node_.is_far(entry.peer);
+  link.is_slower = is_slower(board_.of(entry.peer), board_.own());
+  link.is_faster = is_slower(board_.own(), board_.of(entry.peer));
+}
+
+void OfferSender::members_changed() {
+  for (auto& [session, link] : links_) describe(session, link);
+  wake_all();
+}
+
+void OfferSender::wake_all() {
+  for (const auto& [tag, blob] : blobs_) awake_.insert(tag);
+}
+
+void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& message) {
+  Blob* blob = find_in(blobs_, message.tag);
+  if (blob == nullptr) return;
+  const auto [entry, is_new] = links_.try_emplace(session);
+  TakerLink& link = entry->second;
+  if (is_new) describe(session, link);
+  const std::uint32_t frame_cells =
+      out_.sessions().find(session)->is_wide ? piece_cells_max : block_bytes / cell_bytes;
+  blob->is_used = true;
+  edit(message.tag).set_taker(session, link, message, frame_cells);
+  if (message.need.first_in(blob->supply.cells())) rest_until_ = {};
+}
+
+void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& message) {
+  TakerLink* link = find_in(links_, session);
+  if (link == nullptr || link->unanswered == 0) return;
+  const bool was_held = link->is_held();
+  if (--link->unanswered == 0) link->is_silent = false;
+  if (!message.is_full) {
+    link->full_count = 0;
+  } else if (link->full_until <= now) {
+    const NodeStatus& taker = board_.of(out_.sessions().find(session)->peer);
+    link->full_count = std::min(link->full_count + 1, full_count_max);
+    link->full_until = now + link_time(taker, link->piece_cells) * (1U << link->full_count);
+  }
+  if (was_held && !link->is_held()) wake_all();
+  const auto offer = std::ranges::find(open_, message.serial, &OpenOffer::serial);
+  if (offer != open_.end() && offer->session == session) {
+    close(*offer, link->is_slower ? std::nullopt : std::optional(now - offer->sent), message.piece);
+    open_.erase(offer);
+  }
+  if (!message.piece.empty()) {
+    misses_ = 0;
+    rest_until_ = {};
+    const Taken taken{session, message.tag, message.piece};
+    if (!send(now, taken)) delayed_.push_back(taken);
+  } else if (!message.is_full) {
+    ++misses_;
+  }
+  Blob* blob = find_in(blobs_, message.tag);
+  if (blob == nullptr) return;
+  CellSet need = message.need;
+  for (const OpenOffer& other : open_) {
+    if (other.session == session && other.tag == message.tag) need.remove(other.piece);
+  }
+  blob->is_used = true;
+  edit(message.tag).set_need(session, std::move(need));
+}
+
+void OfferSender::close(const OpenOffer& offer, std::optional<Duration> round_trip, CellRun taken) {
+  window_.answered(offer.length, round_trip, !taken.empty());
+  if (!offer.is_counted || offer.piece == taken || !blobs_.contains(offer.tag)) return;
+  Supply& supply = edit(offer.tag);
+  supply.lower(offer.piece);
+  if (!taken.empty()) supply.raise(taken);
+}
+
+bool OfferSender::send(TimePoint now, const Taken& taken) {
+  const Blob* blob = find_in(blobs_, taken.tag);
+  const CellRun piece = taken.piece;
+  const bool fits =
+      out_.sessions().find(taken.session)->is_wide || piece.size() * cell_bytes <= block_bytes;
+  if (blob == nullptr || !fits || !blob->supply.cells().contains(piece) ||
+      chunk_of(blob->layout, piece.first) != chunk_of(blob->layout, piece.end - 1)) {
+    out_.send(taken.session, WithdrawMessage{taken.tag, piece});
+    return true;
+  }
+  const ChunkIndex chunk = chunk_of(blob->layout, piece.first);
+  const std::uint64_t begin = std::uint64_t{piece.first} * cell_bytes;
+  const std::uint64_t end = std::min(blob->layout.size(), std::uint64_t{piece.end} * cell_bytes);
+  SendBlock frame{.session = taken.session,
+                  .tag = taken.tag,
+                  .digest = blob->digest,
+                  .chunk = chunk,
+                  .offset = static_cast<std::uint32_t>(begin - blob->layout.chunk_offset(chunk)),
+                  .length = static_cast<std::uint32_t>(end - begin),
+                  .relayed = true};
+  if (blob->store != nullptr && !blob->store->prepare(frame, piece)) return false;
+  window_.queued(now, taken.session, link_time(board_.own(), piece.size()));
+  out_.send_relayed(now, std::move(frame));
+  return true;
+}
+
+void OfferSender::taker_left(const SwarmTag& tag, SessionId session) {
+  if (blobs_.contains(tag)) edit(tag).remove_taker(session);
+}
+
+void OfferSender::session_closed(SessionId session) {
+  if (!links_.contains(session)) return;
+  std::erase_if(open_, [&](const OpenOffer& offer) {
+    if (offer.session == session) close(offer, std::nullopt, {});
+    return offer.session == session;
+  });
+  std::erase_if(delayed_, [&](const Taken& taken) { return taken.session == session; });
+  for (auto& [tag, blob] : blobs_) edit(tag).remove_taker(session);
+  window_.session_closed(session);
+  links_.erase(session);
+}
+
+void OfferSender::expire(TimePoint now) {
+  window_.handle_timeout(now);
+  while (!open_.empty() && now - open_.front().sent >= window_.answer_timeout()) {
+    links_.at(open_.front().session).is_silent = true;
+    close(open_.front(), std::nullopt, {});
+    open_.pop_front();
+  }
+  if (ready_at_ <= now) {
+    ready_at_ = TimePoint::max();
+    wake_all();
+  }
+  if (sweep_at_ <= now) {
+    sweep_at_ = TimePoint::max();
+    for (auto it = blobs_.begin(); it != blobs_.end();) {
+      auto& [tag, blob] = *it++;
+      if (blob.store == nullptr && !std::exchange(blob.is_used, false) && !blob.supply.is_needed())
+        detach(SwarmTag(tag), false);
+    }
+  }
+  if (sweep_at_ == TimePoint::max() && !blobs_.empty()) sweep_at_ = now + offer_sweep_period;
+}
+
+bool OfferSender::offer_one(TimePoint now) {
+  if (!window_.has_room(piece_time_)) return false;
+  std::pair<const SwarmTag, Blob>* best = nullptr;
+  Supply::Choice choice;
+  for (auto tag = awake_.begin(); tag != awake_.end();) {
+    auto& entry = *blobs_.find(*tag);
+    const auto own = entry.second.supply.choose(now, ready_at_);
+    tag = own ? std::next(tag) : awake_.erase(tag);
+    // Blobs of the same rank take turns. Serials wrap around, so their ages are compared.
+    if (own && (best == nullptr || own->rank < choice.rank ||
+                (own->rank == choice.rank &&
+                 serial_ - entry.second.offered_at > serial_ - best->second.offered_at))) {
+      best = &entry;
+      choice = *own;
+    }
+  }
+  if (best == nullptr) return false;
+  if (rest_until_ > now && choice.rank.generation > 0) {
+    ready_at_ = std::min(ready_at_, rest_until_);
+    awake_.clear();
+    return false;
+  }
+  Supply::Offer offer = best->second.supply.offer(choice);
+  offer.message.tag = best->first;
+  offer.message.serial = best->second.offered_at = ++serial_;
+  const CellRun piece = offer.message.rarest.front().cells;
+  const Duration length = link_time(board_.own(), piece.size());
+  piece_time_ = std::max(length, piece_time_ - piece_time_ / 8);
+  if (misses_ > misses_max) rest_until_ = now + length / 2;
+  open_.push_back({serial_, offer.session, best->first, piece, offer.is_counted, now, length});
+  window_.offered(length);
+  TakerLink& link = links_.at(offer.session);
+  ++link.unanswered;
+  link.piece_cells = piece.size();
+  out_.send(offer.session, std::move(offer.message));
+  return true;
+}
+
+void OfferSender::settle(TimePoint now) {
+  expire(now);
+  std::erase_if(delayed_, [&](const Taken& taken) { return send(now, taken); });
+  while (offer_one(now)) {
+  }
+}
+
+std::optional<TimePoint> OfferSender::poll_timeout() const {
+  TimePoint next = std::min(ready_at_, sweep_at_);
+  if (!open_.empty()) next = std::min(next, open_.front().sent + window_.answer_timeout());
+  return earliest(window_.deadline(),
+                  next == TimePoint::max() ? std::nullopt : std::optional(next));
+}
+
+void OfferSender::check_invariants() const {
+  for (const auto& [tag, blob] : blobs_) blob.supply.check_invariants();
+  for (const SwarmTag& tag : awake_) WAGGLE_ASSERT(blobs_.contains(tag));
+  for (const auto& [session, link] : links_)
+    WAGGLE_ASSERT(out_.sessions().find(session) != nullptr);
+}
+
+}  // namespace waggle::transfer

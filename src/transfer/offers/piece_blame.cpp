@@ -1,0 +1,65 @@
+// Hashes cover blocks of four cells, which may have come from four senders.
+#include "transfer/offers/piece_blame.hpp"
+
+#include "transfer/map_helpers.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+void PieceBlame::record(CellRun piece, const NodeId& sender, bool is_verified) {
+  senders_[chunk_of(blob_.layout(), piece.first)].push_back({piece, sender, is_verified});
+}
+
+std::optional<NodeId> PieceBlame::sole_sender(ChunkIndex chunk) const {
+  const std::vector<Piece>* pieces = find_in(senders_, chunk);
+  const auto is_like_first = [&](const Piece& piece) {
+    return piece.is_verified && piece.sender == pieces->front().sender;
+  };
+  if (pieces == nullptr || !std::ranges::all_of(*pieces, is_like_first)) return std::nullopt;
+  return pieces->front().sender;
+}
+
+bool PieceBlame::has_sent(ChunkIndex chunk, const NodeId& node) const {
+  const std::vector<Piece>* pieces = find_in(senders_, chunk);
+  return pieces != nullptr && std::ranges::count(*pieces, node, &Piece::sender) > 0;
+}
+
+void PieceBlame::chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> blocks) {
+  auto entry = senders_.extract(chunk);
+  if (entry && cases_.size() < limits::relay_evidence_max)
+    cases_.push_back({chunk, std::move(entry.mapped()), {blocks.begin(), blocks.end()}});
+}
+
+std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
+                                          std::span<const ChunkHash> truth) {
+  constexpr Cell block_cells = block_bytes / cell_bytes;
+  std::set<NodeId> changed;
+  senders_.erase(chunk);
+  for (const Case& failed : cases_) {
+    if (failed.chunk != chunk || failed.blocks.size() != truth.size()) continue;
+    for (std::uint32_t i = 0; i < truth.size(); ++i) {
+      if (failed.blocks[i] == truth[i]) continue;
+      const Cell first = cells_of(blob_.layout(), chunk).first + i * block_cells;
+      std::set<NodeId> senders;
+      bool are_verified = true;
+      for (const Piece& piece : failed.pieces) {
+        if (!piece.cells.overlaps({first, first + block_cells})) continue;
+        senders.insert(piece.sender);
+        are_verified = are_verified && piece.is_verified;
+      }
+      if (are_verified && senders.size() == 1) blame_.set_aside(now, *senders.begin());
+      doubted_.insert(senders.begin(), senders.end());
+      changed.merge(senders);
+    }
+  }
+  std::erase_if(cases_, [&](const Case& failed) { return failed.chunk == chunk; });
+  return changed;
+}
+
+void PieceBlame::reset() {
+  senders_.clear();
+  cases_.clear();
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,57 @@
+// Who sent which piece of a chunk, and what follows when the chunk was wrong.
+#pragma once
+
+#include "transfer/offers/cell_set.hpp"
+#include "transfer/verify/blame_ledger.hpp"
+#include "transfer/verify/peer_bans.hpp"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// A peer may pass wrong bytes on in good faith. So the sender of a wrong block is only *doubted*:
+/// from then on it is asked for verified chunks alone. If such a piece is wrong too, the sender is
+/// set aside.
+class PieceBlame {
+ public:
+  PieceBlame(const BlobState& blob, BlameLedger& blame) : blob_(blob), blame_(blame) {}
+
+  /// @param is_verified  the sender was asked for verified bytes, or has the whole blob
+  void record(CellRun piece, const NodeId& sender, bool is_verified);
+  /// The node that has sent all of the chunk and has verified it, if there is one.
+  [[nodiscard]] std::optional<NodeId> sole_sender(ChunkIndex chunk) const;
+  [[nodiscard]] bool has_sent(ChunkIndex chunk, const NodeId& node) const;
+  /// Keeps the evidence until the right bytes show which blocks were wrong.
+  void chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> blocks);
+  /// Returns the senders whose standing has changed.
+  std::set<NodeId> chunk_proven(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> truth);
+  void forget(ChunkIndex chunk) { senders_.erase(chunk); }
+  void reset();
+
+  [[nodiscard]] bool is_doubted(const NodeId& node) const { return doubted_.contains(node); }
+
+ private:
+  struct Piece {
+    CellRun cells;
+    NodeId sender;
+    bool is_verified = false;
+  };
+  struct Case {
+    ChunkIndex chunk{};
+    std::vector<Piece> pieces;
+    std::vector<ChunkHash> blocks;
+  };
+
+  const BlobState& blob_;
+  BlameLedger& blame_;
+
+  std::map<ChunkIndex, std::vector<Piece>> senders_;
+  std::vector<Case> cases_;
+  std::set<NodeId> doubted_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,48 @@
+// Puts one swarm's cells on offer as they come, from peers or from the origin, and finds their
+// bytes.
+#pragma once
+
+#include "transfer/offers/offer_sender.hpp"
+#include "transfer/origin/fetch_table.hpp"
+#include "transfer/swarm/arriving_chunks.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+
+#include <map>
+
+namespace waggle::transfer {
+
+/// A chunk's attestation travels with its last cell, so each node gets it once. A fetcher therefore
+/// offers that cell only when it has hashed the chunk.
+class PiecePublisher final : public PieceStore {
+ public:
+  PiecePublisher(const BlobState& blob, const FetchTable& fetches, const ArrivingChunks& arriving,
+                 ChunkVerifier& verifier, OfferSender& sender, OutputQueue& out);
+  ~PiecePublisher() override;
+  PiecePublisher(const PiecePublisher&) = delete;
+  PiecePublisher& operator=(const PiecePublisher&) = delete;
+
+  /// The blob starts from nothing.
+  void reset();
+  /// See Exchange::fetch_bytes. Returns the number of new bytes.
+  std::uint32_t bytes_fetched(FetchId fetch, ChunkIndex chunk, std::uint32_t filled);
+  /// Withdraws the cells of the chunks that no fetch will complete.
+  void drop_unfetched();
+  void piece_arrived(OfferedPiece piece, bool is_from_faster);
+  void chunk_stored(ChunkIndex chunk);
+  void withdraw(ChunkIndex chunk);
+
+  bool prepare(SendBlock& frame, CellRun piece) override;
+
+ private:
+  const BlobState& blob_;
+  const FetchTable& fetches_;
+  const ArrivingChunks& arriving_;
+  ChunkVerifier& verifier_;
+  OfferSender& sender_;
+  OutputQueue& out_;
+
+  /// The chunks whose cells on offer lie in the buffer of a fetch, and how far that is filled.
+  std::map<ChunkIndex, std::uint32_t> fetched_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,262 @@
+// A chunk's buffer begins with its first TAKE, so that a piece that comes always has a place.
+#include "transfer/offers/piece_receiver.hpp"
+
+#include "base/assert.hpp"
+#include "base/timer_table.hpp"
+#include "transfer/offers/link_rates.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+namespace {
+
+/// A late piece is accepted for so long. Until it comes, nothing more is taken from its sender.
+constexpr Duration late_piece_time = std::chrono::seconds(2);
+/// A piece may wait behind so many others before it is late.
+constexpr int timeout_pieces = 12;
+/// While a reader's next piece is further than this from the rarest one, every fourth take is for
+/// it.
+constexpr std::uint32_t lag_pieces_max = 64;
+constexpr std::uint32_t in_order_period = 4;
+
+}  // namespace
+
+PieceReceiver::PieceReceiver(const BlobState& blob, const ReaderSet& readers,
+                             const CandidateSet& candidates, const PeerSet& peers,
+                             ArrivingChunks& arriving, TransferProgress& progress,
+                             MidstateList& list, ChunkVerifier& verifier, Demand& demand,
+                             NeedAnnouncer& announcer, PieceBlame& blame, PiecePublisher& publisher,
+                             TakeWindow& window, OutputQueue& out)
+    : blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      arriving_(arriving),
+      progress_(progress),
+      list_(list),
+      verifier_(verifier),
+      demand_(demand),
+      announcer_(announcer),
+      blame_(blame),
+      publisher_(publisher),
+      window_(window),
+      out_(out) {}
+
+OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cells,
+                                   std::uint32_t piece_cells) {
+  const auto at = [&](Cell first) {
+    OfferedPiece piece{piece_at(cells, first, piece_cells)};
+    for (const OfferedPiece& rare : offer.rarest) {
+      if (rare.cells.overlaps(piece.cells)) piece.generation = rare.generation;
+    }
+    return piece;
+  };
+  const Cell lowest = *cells.first_from();
+  const Cell awaited = awaited_end(demand_.need(), piece_cells);
+  std::optional<OfferedPiece> rarest;
+  for (const OfferedPiece& rare : offer.rarest) {
+    const Cell first = cells.first_from(rare.cells.first).value_or(cells_max);
+    if (first >= rare.cells.end || (first >= awaited && lowest < awaited)) continue;
+    rarest = at(first);
+    break;
+  }
+  if (rarest && demand_.overdue().overlaps(rarest->cells)) return *rarest;
+  const CellSet overdue = cells & demand_.overdue();
+  if (!overdue.empty())
+    return at(overdue.first_from(demand_.oldest_wait()).value_or(*overdue.first_from()));
+  if (!rarest) return at(lowest);
+  // A piece that has not been sent before is not held up for a reader's next one.
+  if (rarest->generation <= 1 || ++turn_ % in_order_period != 0) return *rarest;
+  const Cell next = cells.first_from(demand_.oldest_wait()).value_or(lowest);
+  const Cell distance = std::max(next, rarest->cells.first) - std::min(next, rarest->cells.first);
+  return distance > lag_pieces_max * piece_cells ? at(next) : *rarest;
+}
+
+bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
+  const bool is_awaited = !readers_.are_all_prefetch() && !readers_.are_all_ahead() &&
+                          piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
+  // The origin's bytes share the link, and other nodes wait for them.
+  if (!is_awaited && !demand_.fetching().empty()) return false;
+  if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), is_awaited))
+    return false;
+  const ChunkIndex chunk = chunk_of(blob_.layout(), piece.first);
+  if (arriving_.contains(chunk)) return true;
+  if (!is_awaited && !arriving_.has_ample_room()) return false;
+  if (!arriving_.begin(now, chunk, cell_bytes)) return false;
+  publisher_.drop_unfetched();
+  return true;
+}
+
+void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& node,
+                             const OfferMessage& message) {
+  TakeMessage answer{blob_.tag(), message.serial};
+  const SwarmPeer* peer = peers_.on_session(session, node);
+  if (peer != nullptr) answer.need = announcer_.need_from(now, *peer);
+  const CellSet cells = answer.need & message.cells;
+  if (cells.empty()) return out_.send(session, std::move(answer));
+  const std::uint32_t frame_cells =
+      out_.sessions().find(session)->is_wide ? piece_cells_max : block_bytes / cell_bytes;
+  OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
+  answer.is_full = !make_room(now, piece.cells);
+  if (answer.is_full) return out_.send(session, std::move(answer));
+  answer.piece = piece.cells;
+  answer.need.remove(piece.cells);
+  out_.send(session, std::move(answer));
+
+  if (candidates_.is_far(node)) piece.generation = 0;
+  const StatusBoard& board = candidates_.board();
+  const Duration length = link_time(board.own(), piece.cells.size());
+  const Duration on_both_links = std::max(length, link_time(board.of(node), piece.cells.size()));
+  demand_.secure(piece.cells);
+  takes_.push_back({.session = session,
+                    .node = node,
+                    .piece = piece,
+                    .is_verified = peer->all || announcer_.asks_verified(node, piece.cells),
+                    .sent = now,
+                    .deadline = now + window_.timeout() + timeout_pieces * on_both_links,
+                    .room = window_.take(length)});
+}
+
+std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId session,
+                                                   const BlockFrame& frame) {
+  if (!blob_.contains(frame.chunk) || frame.offset % cell_bytes != 0) return std::nullopt;
+  const std::uint64_t chunk_bytes = blob_.layout().chunk_size(frame.chunk);
+  const Cell first = cells_of(blob_.layout(), frame.chunk).first + frame.offset / cell_bytes;
+  const auto found = std::ranges::find_if(takes_, [&](const Take& take) {
+    const CellRun cells = take.piece.cells;
+    const std::uint64_t end = frame.offset + std::uint64_t{cells.size()} * cell_bytes;
+    return take.session == session && cells.first == first && frame.offset < chunk_bytes &&
+           frame.length == std::min(end, chunk_bytes) - frame.offset;
+  });
+  if (found == takes_.end()) {
+    ++out_.stats().duplicate_blocks;
+    return std::nullopt;
+  }
+  const Take take = std::move(*found);
+  takes_.erase(found);
+  if (take.is_late) {
+    announcer_.set_late(take.node, false);
+  } else {
+    window_.arrived(now - take.sent);
+  }
+  for (Take& other : takes_) {
+    if (other.session == session)
+      other.deadline = std::max(other.deadline, now + window_.timeout());
+  }
+  if (here_.overlaps(take.piece.cells) || !arriving_.contains(frame.chunk)) {
+    ++out_.stats().duplicate_blocks;
+    const CellSet missing = CellSet(take.piece.cells) - here_;
+    for (auto at = missing.first_from(); at && !take.is_late; at = missing.first_from(*at + 1))
+      demand_.lose({*at, *at + 1});
+    return std::nullopt;
+  }
+  store(now, take, frame.chunk);
+  return BlockBuffer{blob_.id(), relay_source};
+}
+
+void PieceReceiver::store(TimePoint now, const Take& take, ChunkIndex chunk) {
+  const CellRun cells = take.piece.cells;
+  const StatusBoard& board = candidates_.board();
+  here_.add(cells);
+  demand_.secure(cells);
+  blame_.record(cells, take.node, take.is_verified);
+  publisher_.piece_arrived(take.piece, is_slower(board.own(), board.of(take.node)));
+  arriving_.touch(now, chunk);
+  progress_.block_arrived(now, chunk);
+  const CellRun all = cells_of(blob_.layout(), chunk);
+  Download& download = *arriving_.download(chunk);
+  for (Cell cell = cells.first; cell < cells.end; ++cell)
+    arriving_.add(chunk, (cell - all.first) * cell_bytes, download.block_length(cell - all.first));
+  // A last cell without an attestation comes from a node that checks the chunk by a list.
+  const SwarmPeer* peer = peers_.find(take.node);
+  if (cells.end == all.end && !download.crec && !list_.has_links() && peer != nullptr)
+    list_.request(now, *peer);
+  verifier_.submit(relay_source, chunk);
+}
+
+void PieceReceiver::end_takes(const auto& matches) {
+  std::erase_if(takes_, [&](const Take& take) {
+    if (!matches(take)) return false;
+    if (take.is_late) announcer_.set_late(take.node, false);
+    for (Cell cell = take.piece.cells.first; cell < take.piece.cells.end && !take.is_late; ++cell) {
+      if (!here_.contains(cell)) demand_.lose({cell, cell + 1});
+    }
+    return true;
+  });
+}
+
+void PieceReceiver::give_up(SessionId session, CellRun cells) {
+  end_takes([&](const Take& take) {
+    return take.session == session && take.piece.cells.overlaps(cells);
+  });
+}
+
+void PieceReceiver::review_peers() {
+  end_takes([&](const Take& take) {
+    const SwarmPeer* peer = peers_.on_session(take.session, take.node);
+    return peer == nullptr || peer->banned;
+  });
+}
+
+void PieceReceiver::discard(ChunkIndex chunk) {
+  WAGGLE_ASSERT(!blob_.has(chunk));
+  const CellRun cells = cells_of(blob_.layout(), chunk);
+  end_takes([&](const Take& take) { return take.piece.cells.overlaps(cells); });
+  verifier_.dispute_pending(chunk);
+  arriving_.end(chunk);
+  arriving_.drop_download(chunk);
+  here_.remove(cells);
+  demand_.lose(cells);
+  blame_.forget(chunk);
+  publisher_.withdraw(chunk);
+}
+
+void PieceReceiver::chunk_stored(ChunkIndex chunk) {
+  const CellRun cells = cells_of(blob_.layout(), chunk);
+  here_.add(cells);
+  demand_.secure(cells);
+}
+
+void PieceReceiver::handle_timeout(TimePoint now) {
+  end_takes([&](const Take& take) { return take.is_late && take.deadline <= now; });
+  for (Take& take : takes_) {
+    if (take.deadline > now) continue;
+    ++out_.stats().request_timeouts;
+    for (Cell cell = take.piece.cells.first; cell < take.piece.cells.end; ++cell) {
+      if (!here_.contains(cell)) demand_.lose({cell, cell + 1});
+    }
+    announcer_.set_late(take.node, true);
+    take.is_late = true;
+    take.deadline = now + late_piece_time;
+    take.room = {};
+  }
+}
+
+void PieceReceiver::reset() {
+  end_takes([](const Take&) { return true; });
+  here_ = {};
+}
+
+std::optional<TimePoint> PieceReceiver::deadline() const {
+  std::optional<TimePoint> next;
+  for (const Take& take : takes_) next = earliest(next, take.deadline);
+  return next;
+}
+
+bool PieceReceiver::awaits(ChunkIndex chunk) const {
+  return std::ranges::any_of(takes_, [&](const Take& take) {
+    return !take.is_late && take.piece.cells.overlaps(cells_of(blob_.layout(), chunk));
+  });
+}
+
+void PieceReceiver::check_invariants() const {
+  CellSet taken;
+  for (const Take& take : takes_) {
+    if (take.is_late) continue;
+    WAGGLE_ASSERT(!taken.overlaps(take.piece.cells));
+    taken.add(take.piece.cells);
+  }
+  WAGGLE_ASSERT((taken | here_) == demand_.secured());
+}
+
+}  // namespace waggle::transfer

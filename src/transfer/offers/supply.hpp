@@ -1,0 +1,106 @@
+// What this node can send of one blob, who needs it, and which offer is the most useful.
+// The rules and their reasons: docs/design/scheduler.md.
+#pragma once
+
+#include "base/time.hpp"
+#include "transfer/offers/offer_messages.hpp"
+
+#include <array>
+#include <compare>
+#include <optional>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// The other end of a session, for all blobs.
+struct TakerLink {
+  bool is_far = false;     ///< in another zone
+  bool is_slower = false;  ///< than this node
+  bool is_faster = false;
+  bool is_silent = false;  ///< it has let an offer time out, and has not answered all since
+  std::uint32_t unanswered = 0;
+  std::uint32_t piece_cells = 1;  ///< of its last offer
+  unsigned full_count = 0;        ///< times in a row that it had no room
+  TimePoint full_until{};
+
+  /// More offers would only queue up behind those that it has yet to answer.
+  [[nodiscard]] bool is_held() const { return is_silent || (full_count > 0 && unanswered > 0); }
+};
+
+class Supply {
+ public:
+  enum class Urgency : std::uint8_t { overdue, awaited, later, prefetch };
+  /// The lowest goes first.
+  struct Rank {
+    Urgency urgency{};
+    unsigned generation = 0;
+    auto operator<=>(const Rank&) const = default;
+  };
+  struct Choice {
+    Rank rank;
+    std::size_t taker = 0;
+  };
+  struct Offer {
+    SessionId session{};
+    OfferMessage message;     ///< without tag and serial
+    bool is_counted = false;  ///< the generation of the first piece has been raised
+  };
+
+  /// @param is_from_faster  such cells go to faster nodes only when they are overdue
+  void add(CellRun run, Generation generation, bool is_from_faster = false);
+  /// Also adds the cells that are not here yet, as ones that nobody else has.
+  void add_verified(CellRun run);
+  void remove(CellRun run);
+  /// The piece has been sent once more.
+  void raise(CellRun piece);
+  /// Takes raise() back.
+  void lower(CellRun piece);
+
+  /// @param link  must outlive the entry
+  /// @param piece_cells  this node's limit
+  void set_taker(SessionId session, const TakerLink& link, const NeedMessage& message,
+                 std::uint32_t piece_cells);
+  /// Does nothing for an unknown session.
+  void set_need(SessionId session, CellSet need);
+  void remove_taker(SessionId session);
+
+  /// Takers of the same rank take turns. O(takers)
+  /// @param ready_at  is lowered to when a taker that had no room may be asked again
+  [[nodiscard]] std::optional<Choice> choose(TimePoint now, TimePoint& ready_at) const;
+  /// The taker counts as having taken the first piece. @pre nothing has changed since choose()
+  [[nodiscard]] Offer offer(const Choice& choice);
+
+  [[nodiscard]] const CellSet& cells() const { return at_most_.back(); }
+  [[nodiscard]] bool is_needed() const;
+  void check_invariants() const;
+
+ private:
+  struct Taker {
+    SessionId session{};
+    const TakerLink* link = nullptr;
+    Cell awaited_end = 0;
+    std::uint32_t piece_cells = 1;
+    bool is_prefetch = false;
+    bool has_overdue = false, has_verified_only = false;
+    CellSet need{}, overdue{}, verified_only{};
+  };
+
+  [[nodiscard]] Taker* find(SessionId session);
+  [[nodiscard]] Generation generation_of(Cell cell) const;
+  /// Unsent cells that a taker of this zone awaits.
+  [[nodiscard]] CellSet reserved() const;
+  /// The part of its need that may be offered to the taker.
+  [[nodiscard]] CellSet allowed(const Taker& taker, const CellSet& reserved) const;
+  /// Empty unless the taker goes before `best`.
+  [[nodiscard]] std::optional<Rank> rank_of(const Taker& taker, const CellSet& need,
+                                            const std::optional<Choice>& best) const;
+
+  /// By generation: the cells of that or a lower one.
+  std::array<CellSet, generation_max + 1> at_most_;
+  CellSet verified_;
+  CellSet from_faster_;
+  std::vector<Taker> takers_;
+  std::size_t turn_ = 0;  ///< the taker that is looked at first
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,145 @@
+// A wrong chunk is taken again from nodes that have verified it. If it is wrong once more, it is
+// requested whole from one peer, whose statement can then convict it.
+#include "transfer/offers/swarm_offers.hpp"
+
+#include "transfer/offers/link_rates.hpp"
+#include "transfer/swarm/swarm_layers.hpp"
+
+namespace waggle::transfer {
+namespace {
+
+constexpr Duration overdue_wait_min = std::chrono::milliseconds(600);
+
+}  // namespace
+
+SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer& proof)
+    : blob_(state.blob),
+      peers_(state.peers),
+      board_(context.board),
+      peer_cells_(state.peer_cells),
+      arriving_(state.arriving),
+      list_(proof.list),
+      verifier_(proof.verifier),
+      out_(context.out),
+      demand_(blob_, state.readers, state.fetches, arriving_),
+      imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
+      blame_(blob_, proof.blame),
+      publisher_(blob_, state.fetches, arriving_, verifier_, context.offers, out_),
+      announcer_(blob_, state.readers, state.candidates, peers_, demand_, imports_, blame_,
+                 proof.blame, list_, out_),
+      receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
+                verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
+
+void SwarmOffers::on_need(const NodeId& node, const NeedMessage& message) {
+  if (peers_.find(node) != nullptr) peer_cells_.set(node, message.expected);
+}
+
+void SwarmOffers::on_have(const NodeId& node, std::span<const ChunkIndex> chunks) {
+  if (!blob_.may_offer() || peers_.find(node) == nullptr) return;
+  for (const ChunkIndex chunk : chunks) {
+    if (blob_.contains(chunk) && !blob_.has(chunk))
+      peer_cells_.add(node, cells_of(blob_.layout(), chunk));
+  }
+}
+
+bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
+                          const CrecMessage& message) {
+  const Download* download = blob_.may_offer() ? arriving_.download(message.chunk) : nullptr;
+  if (download == nullptr) return false;
+  if (!download->submitted && !download->crec)
+    verifier_.offer_crec(now, node, relay_source, message);
+  return true;
+}
+
+void SwarmOffers::peer_ready(const NodeId& node) {
+  if (!blob_.uses_offers()) return;
+  announcer_.repeat_to(node);
+  const SwarmPeer* peer = peers_.find(node);
+  have_peers_changed_ = have_peers_changed_ || peer->all;
+}
+
+void SwarmOffers::node_banned(const NodeId& node) {
+  if (!blob_.may_offer()) return;
+  have_peers_changed_ = true;
+  for (const ChunkIndex chunk : arriving_.chunks()) {
+    const Download* download = arriving_.download(chunk);
+    if (download == nullptr || download->submitted) continue;
+    const bool has_signed = download->crec && download->crec->signer.node_id() == node;
+    if (has_signed || blame_.has_sent(chunk, node)) receiver_.discard(chunk);
+  }
+}
+
+void SwarmOffers::chunk_stored(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks) {
+  if (!blob_.may_offer()) return;
+  receiver_.chunk_stored(chunk);
+  publisher_.chunk_stored(chunk);
+  for (const NodeId& node : blame_.chunk_proven(now, chunk, blocks)) announcer_.repeat_to(node);
+}
+
+void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download download,
+                               std::span<const ChunkHash> blocks) {
+  const auto sender = blame_.sole_sender(chunk);
+  const SwarmPeer* peer = sender ? peers_.find(*sender) : nullptr;
+  if (peer != nullptr && !blocks.empty()) {
+    download.node = peer->node;
+    download.from_complete = peer->all;
+    verifier_.blame_sender(now, chunk, download, blocks);
+    have_peers_changed_ = true;
+  }
+  blame_.chunk_failed(chunk, blocks);
+  arriving_.count_failure(chunk, !arriving_.failures().contains(chunk));
+  receiver_.discard(chunk);
+  out_.emit(DropBuffer{blob_.id(), chunk, relay_source});
+}
+
+void SwarmOffers::reset() {
+  if (!blob_.uses_offers()) return;
+  receiver_.reset();
+  demand_.reset();
+  imports_.reset();
+  blame_.reset();
+  publisher_.reset();
+  have_peers_changed_ = true;
+}
+
+void SwarmOffers::tick(TimePoint now) {
+  if (!blob_.may_offer()) return;
+  have_peers_changed_ = true;
+  const Duration chunk_time = link_time(board_.own(), blob_.layout().chunk_bytes() / cell_bytes);
+  demand_.mark_overdue(now, overdue_wait_min + 4 * chunk_time);
+  bool lacks_proof = false;
+  for (const ChunkIndex chunk : arriving_.chunks()) {
+    const Download& download = *arriving_.download(chunk);
+    if (download.submitted || receiver_.awaits(chunk)) continue;
+    const bool is_complete = download.state == Download::State::verifying;
+    const bool is_stale = !arriving_.is_flowing(now, chunk, std::chrono::seconds(1));
+    lacks_proof = lacks_proof || (is_complete && is_stale);
+    const bool is_wanted = demand_.wanted().overlaps(cells_of(blob_.layout(), chunk));
+    // A slow node may take long for the rest of a chunk, and should not receive its start twice.
+    const bool is_in_the_way = is_complete || !arriving_.has_ample_room();
+    if ((is_in_the_way && arriving_.is_silent(now, chunk)) || (is_stale && !is_wanted))
+      receiver_.discard(chunk);
+  }
+  if (lacks_proof) list_.request_from_next_peer(now);
+}
+
+void SwarmOffers::advance(TimePoint now, bool is_active) {
+  if (!blob_.may_offer() || !blob_.is_file_open()) return;
+  if (std::exchange(have_peers_changed_, false)) {
+    peer_cells_.refresh();
+    imports_.review_holders(now, peers_);
+    receiver_.review_peers();
+    announcer_.review_peers(now);
+  }
+  if (deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
+  const bool has_news = demand_.update(is_active && !blob_.is_proven());
+  if (has_news) publisher_.drop_unfetched();
+  announcer_.announce(now, imports_.update(now) || has_news);
+}
+
+void SwarmOffers::check_invariants() const {
+  demand_.check_invariants();
+  receiver_.check_invariants();
+}
+
+}  // namespace waggle::transfer

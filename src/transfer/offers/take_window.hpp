@@ -1,0 +1,36 @@
+// How many pieces a node may have taken and not received. One window serves all its blobs.
+#pragma once
+
+#include "base/tally.hpp"
+#include "base/time.hpp"
+
+#include <array>
+#include <cstdint>
+
+namespace waggle::transfer {
+
+/// Amounts are times on this node's link.
+class TakeWindow {
+ public:
+  /// Pieces that no reader awaits get only a part of the window.
+  [[nodiscard]] bool has_room(Duration length, bool is_awaited) const;
+  /// A sender that brings no piece for so long is late.
+  [[nodiscard]] Duration timeout() const;
+
+  /// The share is to be kept until the piece has come or is given up.
+  [[nodiscard]] Tally::Share take(Duration length) {
+    return open_.take(static_cast<std::uint64_t>(length.count()));
+  }
+  /// @param delay  from the TAKE to the piece
+  void arrived(Duration delay);
+  /// In ticks of Duration.
+  [[nodiscard]] std::uint64_t open() const { return open_.count(); }
+
+ private:
+  Tally open_;
+  std::array<Duration, 32> delays_{};  ///< the latest
+  std::size_t count_ = 0;
+  Duration shortest_{}, mean_{};
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,70 @@
+// Control messages overtake pieces, so an offer's round trip does not include this node's queue.
+#include "transfer/offers/upload_window.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+/// Beyond those of a round trip.
+constexpr int queued_pieces = 3;
+constexpr int queued_pieces_max = 6;
+/// Declined offers widen the window, at most to twice its size.
+constexpr double taken_share_min = 0.5;
+constexpr Duration offer_timeout_min = std::chrono::milliseconds(30);
+
+}  // namespace
+
+bool UploadWindow::has_room(Duration length) const {
+  const double seconds = to_seconds(round_trip_) / std::max(taken_share_, taken_share_min);
+  return waiting_ < queued_pieces_max * length &&
+         open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
+}
+
+Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * round_trip_; }
+
+std::optional<TimePoint> UploadWindow::deadline() const {
+  if (waiting_ == Duration()) return std::nullopt;
+  return moved_ + waiting_ + std::chrono::milliseconds(1);
+}
+
+void UploadWindow::answered(Duration length, std::optional<Duration> round_trip, bool is_taken) {
+  open_ -= length;
+  if (!round_trip) return;
+  round_trip_ += (*round_trip - round_trip_) / 8;
+  taken_share_ += ((is_taken ? 1 : 0) - taken_share_) / 16;
+}
+
+void UploadWindow::queued(TimePoint now, SessionId session, Duration length) {
+  if (waiting_ == Duration()) moved_ = now;
+  unsent_.push_back({session, length});
+  waiting_ += length;
+}
+
+void UploadWindow::set_stuck(Piece& piece) {
+  if (!std::exchange(piece.is_stuck, true)) waiting_ -= piece.length;
+}
+
+bool UploadWindow::sent(TimePoint now, SessionId session) {
+  const auto piece = std::ranges::find(unsent_, session, &Piece::session);
+  if (piece == unsent_.end()) return false;
+  moved_ = now;
+  std::for_each(unsent_.begin(), std::next(piece), [this](Piece& each) { set_stuck(each); });
+  unsent_.erase(piece);
+  return true;
+}
+
+void UploadWindow::session_closed(SessionId session) {
+  for (Piece& piece : unsent_) {
+    if (piece.session == session) set_stuck(piece);
+  }
+  std::erase_if(unsent_, [&](const Piece& piece) { return piece.session == session; });
+}
+
+void UploadWindow::handle_timeout(TimePoint now) {
+  if (deadline().value_or(TimePoint::max()) > now) return;
+  for (Piece& piece : unsent_) set_stuck(piece);
+}
+
+}  // namespace waggle::transfer

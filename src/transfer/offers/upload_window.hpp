@@ -1,0 +1,51 @@
+// How many offers a node may have open. One window serves all its blobs.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// The uplink should never be idle, and a piece should not wait long for it. So the open offers
+/// cover one round trip, and a few more pieces may wait. Amounts are times on this node's link.
+class UploadWindow {
+ public:
+  /// @param length  of the piece that would be offered
+  [[nodiscard]] bool has_room(Duration length) const;
+  /// After this time an offer counts as unanswered.
+  [[nodiscard]] Duration answer_timeout() const;
+  /// When the pieces that wait count as stuck, if none has left by then.
+  [[nodiscard]] std::optional<TimePoint> deadline() const;
+
+  void offered(Duration length) { open_ += length; }
+  /// @param round_trip  empty if the offer has timed out, or went to a slower node
+  void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
+  void queued(TimePoint now, SessionId session, Duration length);
+  /// The session's oldest piece has left for its socket. Returns false if it has none.
+  bool sent(TimePoint now, SessionId session);
+  void session_closed(SessionId session);
+  void handle_timeout(TimePoint now);
+
+ private:
+  struct Piece {
+    SessionId session{};
+    Duration length{};
+    /// A later piece has overtaken it, so it waits for its connection and not for the uplink.
+    bool is_stuck = false;
+  };
+
+  void set_stuck(Piece& piece);
+
+  std::deque<Piece> unsent_;
+  Duration open_{};
+  Duration waiting_{};  ///< of the pieces that are not stuck
+  Duration round_trip_{};
+  double taken_share_ = 1;
+  TimePoint moved_{};
+};
+
+}  // namespace waggle::transfer

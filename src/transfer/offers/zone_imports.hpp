@@ -1,0 +1,52 @@
+// The chunks that this node takes from other zones. A lease makes one node of a zone the importer
+// of a chunk, as it does for the origin.
+#pragma once
+
+#include "transfer/offers/demand.hpp"
+#include "transfer/offers/peer_cells.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/permits/leases.hpp"
+
+namespace waggle::transfer {
+
+class ZoneImports {
+ public:
+  ZoneImports(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
+              const PeerCells& peer_cells, const Demand& demand, Leases& leases)
+      : node_(node),
+        blob_(blob),
+        candidates_(candidates),
+        peer_cells_(peer_cells),
+        demand_(demand),
+        leases_(leases) {}
+
+  /// Asks for the leases of the next chunks that only other zones have. Returns true if leased()
+  /// has changed.
+  bool update(TimePoint now);
+  /// Due after the holders have changed.
+  void review_holders(TimePoint now, const PeerSet& peers);
+  void reset() { leased_ = fetched_ = {}; }
+
+  [[nodiscard]] const CellSet& leased() const { return leased_; }
+  /// True if a lease is asked for or denied, so that update() is due after a lease message.
+  [[nodiscard]] bool is_waiting() const { return is_waiting_; }
+
+ private:
+  [[nodiscard]] Leases::Blob leased_blob() const;
+  /// Calls `visit` with the chunks of these cells, in runs that fit a lease.
+  void for_each_run(const CellSet& cells, const auto& visit) const;
+
+  const LocalNode& node_;
+  const BlobState& blob_;
+  const CandidateSet& candidates_;
+  const PeerCells& peer_cells_;
+  const Demand& demand_;
+  Leases& leases_;
+
+  CellSet leased_;
+  CellSet fetched_;  ///< from the origin; they are leased so that nobody imports them again
+  bool has_near_holder_ = false, has_far_holder_ = false;
+  bool is_waiting_ = false;
+};
+
+}  // namespace waggle::transfer
