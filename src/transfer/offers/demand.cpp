@@ -4,6 +4,12 @@
 #include "base/assert.hpp"
 
 namespace waggle::transfer {
+namespace {
+
+/// A fetch that brings nothing for so long is not counted on, so its cells may come from peers.
+constexpr Duration stalled_fetch_time = std::chrono::seconds(2);
+
+}  // namespace
 
 CellSet Demand::wanted_by_readers() const {
   const BlobLayout& layout = blob_.layout();
@@ -18,11 +24,12 @@ CellSet Demand::wanted_by_readers() const {
   return wanted;
 }
 
-bool Demand::update(bool is_active) {
+bool Demand::update(TimePoint now, bool is_active) {
   const BlobLayout& layout = blob_.layout();
   CellSet fetching;
   for (const auto& [id, fetch] : fetches_.all()) {
-    if (!fetch.canceled && !fetch.is_hedge && fetch.next < fetch.end)
+    const bool is_stalled = now - fetch.last_progress >= stalled_fetch_time;
+    if (!fetch.canceled && !fetch.is_hedge && !is_stalled && fetch.next < fetch.end)
       fetching.add(cells_of(layout, fetch.next, fetch.end));
   }
   const std::tuple basis(readers_.version(), is_active, readers_.are_sparse());

@@ -21,7 +21,7 @@ class Demand {
 
   /// Follows the readers and the fetches. Returns true if peers must be told.
   /// @param is_active  false: nothing is wanted
-  bool update(bool is_active);
+  bool update(TimePoint now, bool is_active);
   /// Marks the next chunks of readers that have waited for `patience` as overdue.
   void mark_overdue(TimePoint now, Duration patience);
   /// The cells are here, or taken from a peer.

@@ -203,8 +203,7 @@ void PieceReceiver::discard(ChunkIndex chunk) {
   const CellRun cells = cells_of(blob_.layout(), chunk);
   end_takes([&](const Take& take) { return take.piece.cells.overlaps(cells); });
   verifier_.dispute_pending(chunk);
-  arriving_.end(chunk);
-  arriving_.drop_download(chunk);
+  arriving_.discard(chunk);
   here_.remove(cells);
   demand_.lose(cells);
   blame_.forget(chunk);

@@ -132,7 +132,7 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
     announcer_.review_peers(now);
   }
   if (deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
-  const bool has_news = demand_.update(is_active && !blob_.is_proven());
+  const bool has_news = demand_.update(now, is_active && !blob_.is_proven());
   if (has_news) publisher_.drop_unfetched();
   announcer_.announce(now, imports_.update(now) || has_news);
 }

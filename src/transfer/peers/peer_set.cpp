@@ -161,8 +161,11 @@ std::vector<SessionId> PeerSet::list_adopted() {
 
 void PeerSet::broadcast_state() {
   const StateMessage message{.tag = blob_.tag(), .size = blob_.size(), .have = blob_.have_map()};
-  // Also to a peer that has yet to answer this node's OPEN, which is outdated now.
-  for (const SessionId session : sessions()) out_.send(session, message);
+  for (const auto& [node, peer] : peers_) {
+    // Offers need both ends to know the size, which an unanswered OPEN may have lacked.
+    const bool is_opening = blob_.uses_offers() && peer.link != SwarmPeer::Link::dialing;
+    if (peer.link == SwarmPeer::Link::ready || is_opening) out_.send(peer.session, message);
+  }
 }
 
 void PeerSet::broadcast_close() {

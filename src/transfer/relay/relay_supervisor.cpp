@@ -31,7 +31,11 @@ void RelaySupervisor::chunk_verified(ChunkIndex chunk, SessionId source, const D
                                      std::span<const ChunkHash> blocks) {
   RelayedChunk* relayed = relays_.find_arriving(chunk);
   if (relayed != nullptr && !blocks.empty()) relayed->blocks.assign(blocks.begin(), blocks.end());
-  if (source != relay_source || blob_.uses_offers()) return;
+  if (source != relay_source) return;
+  if (blob_.uses_offers()) {
+    out_.stats().relayed_bytes += download.size;
+    return;
+  }
   WAGGLE_ASSERT(relayed != nullptr);
   vouches_.add(chunk, *relayed);
   // A node that has sent all of a chunk counts this one among its busy takers until it hears so.

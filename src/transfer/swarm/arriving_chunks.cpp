@@ -84,6 +84,12 @@ void ArrivingChunks::end(ChunkIndex chunk) {
   early_crecs_.erase(chunk);
 }
 
+void ArrivingChunks::discard(ChunkIndex chunk) {
+  end(chunk);
+  drop_download(chunk);
+  assembler_.refresh(chunk);
+}
+
 void ArrivingChunks::count_failure(ChunkIndex chunk, bool are_blocks_known) {
   unsigned& failures = failures_[chunk];
   failures = are_blocks_known ? failures + 1 : tuning_.failures_max;

@@ -75,6 +75,8 @@ class ArrivingChunks {
   /// Forgets the chunk and its early attestation. Its download stays until drop_download().
   void end(ChunkIndex chunk);
   void drop_download(ChunkIndex chunk) { assembler_.drop(relay_source, chunk); }
+  /// Ends the chunk, also if its download has been taken for verification. It is missing again.
+  void discard(ChunkIndex chunk);
   /// @param are_blocks_known  false if the wrong blocks cannot be identified: the chunk becomes
   /// pull-only at once
   void count_failure(ChunkIndex chunk, bool are_blocks_known);

@@ -89,12 +89,13 @@ void LinkJudge::advance(TimePoint now, bool may_test, bool is_downloading) {
   if (is_busy()) return;
   if (retest_count_ > 0 && faster_count() == 0) retest_count_ = 0;
   if (!is_downloading && retest_count_ < retest_delays.size() && is_slow_by_test()) {
-    if (retest_at && now >= *retest_at) {
+    const Duration delay = retest_delays.at(retest_count_);
+    const bool is_due = retest_at && now >= *retest_at;
+    if (is_due && now - used_at_ >= delay) {
       ++retest_count_;
       return plan_retest(now);
     }
-    const Duration delay = retest_delays.at(retest_count_);
-    retest_at_ = retest_at ? *retest_at : now + delay + random_delay(prng_, delay);
+    retest_at_ = retest_at && !is_due ? *retest_at : now + delay + random_delay(prng_, delay);
   }
   if (attempts_ >= test_attempts_max) return;
   if (rate_ == 0) {

@@ -27,6 +27,8 @@ class LinkJudge {
   /// Another node's rate has fallen. The cause may be a link that this node shares.
   void peer_slowed(TimePoint now);
   void downloads_ended(TimePoint now);
+  /// Payload has been sent or received, so the node is not idle.
+  void link_used(TimePoint now) { used_at_ = now; }
   /// Due after any of the above, after a change of members or statuses, and at deadline().
   /// @param may_test  false while a test would disturb
   /// @param is_downloading  the first test then does not wait for its turn
@@ -77,7 +79,7 @@ class LinkJudge {
   std::optional<TimePoint> retest_at_;
   std::size_t retest_count_ = 0;  ///< since another node became faster
   std::vector<NodeId> partners_;  ///< being dialled
-  TimePoint tested_at_{}, recheck_from_{};
+  TimePoint tested_at_{}, recheck_from_{}, used_at_{};
 };
 
 }  // namespace waggle::transfer

@@ -42,12 +42,14 @@ void WaveKeeper::heard(TimePoint now, const NodeId& from, const NodeStatus& stat
 
 void WaveKeeper::received(TimePoint now, std::uint64_t bytes, bool has_waited) {
   if (!has_waited) test_.count_received(bytes);
+  judge_.link_used(now);
   received_.add(now, bytes);
   received_bytes_ += bytes;
 }
 
 void WaveKeeper::sent(TimePoint now, const NodeId& to, std::uint64_t bytes) {
   test_.count_sent(bytes);
+  judge_.link_used(now);
   if (!node_.config().sends_status) return;
   if (sent_.empty() && !status_.feeds) sent_since_ = now;
   sent_[to] += bytes;
