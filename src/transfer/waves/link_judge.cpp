@@ -178,6 +178,8 @@ void LinkJudge::apply(TimePoint now, std::uint64_t result) {
     const bool is_refuted = faster_count() < 2 && is_notably_faster(rate_, result);
     is_confirmed_ = !is_refuted && !is_notably_faster(result, rate_);
     attempts_ = is_confirmed_ ? 0 : attempts_ + 1;
+    // Under load a result can be too high, because socket buffers count as sent.
+    if (is_notably_faster(result, rate_)) recheck_from_ = now;
     rate_ = std::max(rate_, result);
   } else if (purpose_ == Purpose::check &&
              (3 * result > rate() || is_clearly_faster(result, checked_flow_))) {
