@@ -39,7 +39,7 @@ def _(context):
 
     before = counter.read()[0]
     datagrams = sum(background(nodes, "bytes", protocol=protocol) for protocol in ("membership", "leases"))
-    expect(0 < datagrams <= counter.read()[0], f"the nodes count {datagrams} bytes of probes and leases; the kernel {before} in all")
+    expect(0 < datagrams <= counter.read()[0], f"{datagrams} bytes of probes and leases, of {before} by the kernel")
     expect(background(nodes, "bytes") >= 0.9 * before, f"the nodes count less than the kernel's {before} bytes")
 
     time.sleep(2)  # the last leases end

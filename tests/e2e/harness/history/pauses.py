@@ -3,7 +3,6 @@
 import time
 
 from .scenario import Scenario
-from .testbed import frozen
 from .workload import QUIET
 
 PAUSE_SECONDS = 24  # a node renews its leases for 20 s, and they last 2 s
