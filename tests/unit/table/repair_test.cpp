@@ -104,7 +104,8 @@ TEST_SUITE("table/repair") {
     CHECK(world.message_count(Host::Route::datagram) - before <= 40 * 20 * 6);
     SimulatedNode& holder = *world.keepers("7").front();
     holder.copy_time_min = 1h;
-    holder.fail_read(*holder.blobs.begin());
+    const Digest lost = *holder.blobs.begin();
+    holder.fail_read(lost);
     world.run_for(5s);
     for (const SimulatedNode& node : world.nodes())
       CHECK(node.core().status().under_replicated == 1);
