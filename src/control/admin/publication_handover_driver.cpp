@@ -6,6 +6,7 @@
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
+#include "naming/version_digits.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/names/name_doubts_driver.hpp"
 

@@ -7,6 +7,7 @@
 #include "control/engine/snapshot_builder_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/room_problem.hpp"
+#include "naming/version_digits.hpp"
 #include "node/core/core_loop_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>

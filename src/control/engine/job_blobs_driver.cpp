@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "cache/store_paths.hpp"
+#include "content/origin_driver.hpp"
 #include "control/engine/pins_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core/core_loop_driver.hpp"

@@ -42,9 +42,4 @@ bool PublishedVersion::is_same_version(const PublishedVersion& other) const {
           (known > 0 && version.compare(0, known, other.version, 0, known) == 0));
 }
 
-std::string key_digits_of(std::string_view version) {
-  return std::string(
-      version.substr(version.find(':') + 1, mirror::PublicationName::version_digits_min));
-}
-
 }  // namespace waggle::node

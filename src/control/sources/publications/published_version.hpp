@@ -31,7 +31,5 @@ struct PublishedVersion {
 [[nodiscard]] inline std::uint64_t later_pin_end(std::uint64_t a_ms, std::uint64_t b_ms) {
   return a_ms == 0 || b_ms == 0 ? 0 : std::max(a_ms, b_ms);
 }
-/// The digits of a version by which keys name it.
-[[nodiscard]] std::string key_digits_of(std::string_view version);
 
 }  // namespace waggle::node

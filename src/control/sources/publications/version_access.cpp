@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/text.hpp"
+#include "naming/version_digits.hpp"
 
 #include <fmt/format.h>
 
