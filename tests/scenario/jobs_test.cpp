@@ -65,14 +65,12 @@ TEST_SUITE("scenario/jobs") {
     }
   }
 
-  TEST_CASE("with offers, every read of a wide job ends with its bytes and leaves nothing taken") {
+  TEST_CASE("with offers, a wide job keeps its bounds on bytes and leaves nothing taken") {
     for (const std::uint64_t seed : sim::seeds(30)) {
       auto plan = sim::JobPlan::draw(seed, {.nodes_max = 12, .is_wide = true});
       plan.uses_offers = true;
       if (seed % 3 == 0) plan.draw_stops();
       for (const auto& violation : sim::violations_of(plan, sim::run_job(plan))) {
-        // The engines' bytes are compared over many seeds, in docs/design/benchmarks.md.
-        if (violation.kind != "leak" && !violation.kind.starts_with("unfinished")) continue;
         FAIL_CHECK(violation.kind << ": " << violation.detail
                                   << "\nreplay: build-quick/tests/sim/sim_jobs " << seed
                                   << " --wide --nodes-max=12 --offers"

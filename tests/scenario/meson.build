@@ -13,6 +13,7 @@ scenario_sources = files(
   'large_test.cpp',
   'liars_test.cpp',
   'membership_test.cpp',
+  'offers_test.cpp',
   'partition_test.cpp',
   'random_test.cpp',
   'registrar_test.cpp',

@@ -15,8 +15,13 @@ namespace waggle::transfer {
   return node.rate > 0 ? static_cast<double>(node.rate) : 125e6;
 }
 
+/// No error of a test is that large, so the node need not have confirmed it.
+[[nodiscard]] inline bool is_much_slower(const NodeStatus& node, const NodeStatus& other) {
+  return node.rate > 0 && 4 * node.rate < other.rate;
+}
+
 [[nodiscard]] inline bool is_slower(const NodeStatus& node, const NodeStatus& other) {
-  return node.is_slow && is_clearly_faster(other.rate, node.rate);
+  return (node.is_slow && is_clearly_faster(other.rate, node.rate)) || is_much_slower(node, other);
 }
 
 [[nodiscard]] inline Duration link_time(const NodeStatus& node, std::uint64_t cells) {
@@ -37,6 +42,11 @@ namespace waggle::transfer {
       std::min<std::uint64_t>(piece_cells_max, layout.chunk_bytes() / cell_bytes);
   const auto cells = static_cast<std::uint64_t>(bytes) / cell_bytes;
   return static_cast<std::uint32_t>(std::bit_floor(std::clamp<std::uint64_t>(cells, 1, most)));
+}
+
+/// The largest piece that a session carries.
+[[nodiscard]] inline std::uint32_t frame_cells_max(bool is_wide) {
+  return is_wide ? piece_cells_max : limits::block_bytes / cell_bytes;
 }
 
 /// The piece that begins at `first`: the cells in a row up to the next multiple of its size.

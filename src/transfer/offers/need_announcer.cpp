@@ -5,6 +5,15 @@
 #include "transfer/offers/link_rates.hpp"
 
 namespace waggle::transfer {
+namespace {
+
+/// A NEED has about 200 bytes, so this gives them 4 % of the link. Without a limit, each late piece
+/// of each node would cost a message to all its peers.
+constexpr int needs_per_cell = 3;
+/// The unused part of that allowance is saved for so long.
+constexpr Duration need_burst = std::chrono::milliseconds(100);
+
+}  // namespace
 
 NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
                              const CandidateSet& candidates, const PeerSet& peers,
@@ -68,18 +77,29 @@ void NeedAnnouncer::review_peers(TimePoint now) {
   }
 }
 
-void NeedAnnouncer::announce(TimePoint now, bool to_all) {
+void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
   const bool is_prefetch = readers_.are_all_prefetch() || readers_.are_all_ahead();
   to_all = std::exchange(was_prefetch_, is_prefetch) != is_prefetch || to_all;
+  to_all = std::exchange(could_fetch_, can_fetch) != can_fetch || to_all;
+  is_due_ = is_due_ || to_all;
+  to_all = is_due_ && ready_at_ <= now;
+  if (to_all) {
+    is_due_ = false;
+    const Duration cost =
+        link_time(candidates_.board().own(), peers_.all().size()) / needs_per_cell;
+    ready_at_ = std::max(ready_at_, now - need_burst) + cost;
+  }
   if (!to_all && untold_.empty()) return;
   NeedMessage message{.tag = blob_.tag(),
                       .wanted = demand_.wanted() - demand_.secured(),
-                      .expected = demand_.secured() | demand_.fetching() | imports_.leased(),
+                      .expected = demand_.secured() | demand_.fetching(),
+                      .importing = imports_.leased() - demand_.secured(),
                       .overdue = demand_.overdue(),
                       .piece_cells = piece_cells(),
                       .is_prefetch = is_prefetch,
                       .is_partial = readers_.are_partial(),
-                      .is_in_order = readers_.are_in_order()};
+                      .is_in_order = readers_.are_in_order(),
+                      .can_fetch = can_fetch};
   const auto tell = [&](const SwarmPeer& peer) {
     if (!peer.counted) return;
     const Use use = told_[peer.node] = use_of(now, peer);

@@ -34,7 +34,13 @@ class NeedAnnouncer {
   /// Due after peers or their rates have changed, and on each tick.
   void review_peers(TimePoint now);
   /// @param to_all  the need has changed
-  void announce(TimePoint now, bool to_all);
+  /// @param can_fetch  see NeedMessage
+  void announce(TimePoint now, bool to_all, bool can_fetch);
+
+  /// When a change that had to wait is to be announced.
+  [[nodiscard]] std::optional<TimePoint> deadline() const {
+    return is_due_ ? std::optional(ready_at_) : std::nullopt;
+  }
 
  private:
   enum class Use : std::uint8_t { all, imports, overdue, none };
@@ -56,8 +62,10 @@ class NeedAnnouncer {
   std::map<NodeId, Use> told_;
   std::set<NodeId> untold_;
   std::set<NodeId> late_;
+  bool is_due_ = false;  ///< all peers are to be told
+  TimePoint ready_at_{};
   bool has_level_holder_ = false;  ///< a complete peer that is not slower than this node
-  bool was_prefetch_ = false;
+  bool was_prefetch_ = false, could_fetch_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -19,14 +19,16 @@ inline constexpr std::uint32_t piece_cells_max = limits::wide_frame_bytes_max / 
 struct NeedMessage {
   SwarmTag tag;
   CellSet need;
-  CellSet wanted{};         ///< by its readers, from anywhere, and not here yet
-  CellSet expected{};       ///< what the sender has or will get, so that others need not fetch it
-  CellSet overdue{};        ///< a reader has waited long for these
-  CellSet verified_only{};  ///< these are wanted only from a verified chunk
+  CellSet wanted{};               ///< by its readers, from anywhere, and not here yet
+  CellSet expected{};             ///< what the sender has, has taken or is fetching
+  CellSet importing{};            ///< what it would take from other zones, for its own
+  CellSet overdue{};              ///< a reader has waited long for these
+  CellSet verified_only{};        ///< these are wanted only from a verified chunk
   std::uint32_t piece_cells = 1;  ///< the most that it takes at once; a power of two
   bool is_prefetch = false;
   bool is_partial = false;   ///< see WantState
   bool is_in_order = false;  ///< see WantRangesMessage
+  bool can_fetch = false;    ///< the origin has neither refused nor failed it
 };
 
 struct OfferedPiece {
@@ -47,11 +49,14 @@ struct OfferMessage {
 
 /// The answer to every offer.
 struct TakeMessage {
+  static constexpr std::uint8_t load_max = 16;
+
   SwarmTag tag;
   std::uint32_t serial = 0;
-  CellRun piece{};       ///< within one chunk; empty: it takes nothing
-  bool is_full = false;  ///< it would have taken a piece, but has no room
-  CellSet need{};        ///< without the piece
+  CellRun piece{};               ///< within one chunk; empty: it takes nothing
+  bool is_full = false;          ///< it would have taken a piece, but has no room
+  CellSet need{};                ///< without the piece
+  std::uint8_t load = load_max;  ///< how full its window is; load_max if it takes nothing
 };
 
 /// The sender no longer has a piece that was taken from it.

@@ -84,8 +84,7 @@ void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& messag
   const auto [entry, is_new] = links_.try_emplace(session);
   TakerLink& link = entry->second;
   if (is_new) describe(session, link);
-  const std::uint32_t frame_cells =
-      out_.sessions().find(session)->is_wide ? piece_cells_max : block_bytes / cell_bytes;
+  const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   blob->is_used = true;
   edit(message.tag).set_taker(session, link, message, frame_cells);
   if (message.need.first_in(blob->supply.cells())) rest_until_ = {};
@@ -96,6 +95,7 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   if (link == nullptr || link->unanswered == 0) return;
   const bool was_held = link->is_held();
   if (--link->unanswered == 0) link->is_silent = false;
+  link->load = message.load;
   if (!message.is_full) {
     link->full_count = 0;
   } else if (link->full_until <= now) {
@@ -129,17 +129,16 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
 
 void OfferSender::close(const OpenOffer& offer, std::optional<Duration> round_trip, CellRun taken) {
   window_.answered(offer.length, round_trip, !taken.empty());
-  if (!offer.is_counted || offer.piece == taken || !blobs_.contains(offer.tag)) return;
+  if (offer.piece == taken || !blobs_.contains(offer.tag)) return;
   Supply& supply = edit(offer.tag);
-  supply.lower(offer.piece);
-  if (!taken.empty()) supply.raise(taken);
+  supply.uncount(offer.piece, offer.copy);
+  if (!taken.empty()) supply.count(taken, offer.copy);
 }
 
 bool OfferSender::send(TimePoint now, const Taken& taken) {
   const Blob* blob = find_in(blobs_, taken.tag);
   const CellRun piece = taken.piece;
-  const bool fits =
-      out_.sessions().find(taken.session)->is_wide || piece.size() * cell_bytes <= block_bytes;
+  const bool fits = piece.size() <= frame_cells_max(out_.sessions().find(taken.session)->is_wide);
   if (blob == nullptr || !fits || !blob->supply.cells().contains(piece) ||
       chunk_of(blob->layout, piece.first) != chunk_of(blob->layout, piece.end - 1)) {
     out_.send(taken.session, WithdrawMessage{taken.tag, piece});
@@ -207,28 +206,25 @@ bool OfferSender::offer_one(TimePoint now) {
     auto& entry = *blobs_.find(*tag);
     const auto own = entry.second.supply.choose(now, ready_at_);
     tag = own ? std::next(tag) : awake_.erase(tag);
-    // Blobs of the same rank take turns. Serials wrap around, so their ages are compared.
-    if (own && (best == nullptr || own->rank < choice.rank ||
-                (own->rank == choice.rank &&
-                 serial_ - entry.second.offered_at > serial_ - best->second.offered_at))) {
+    if (own && (best == nullptr || own->goes_before(choice))) {
       best = &entry;
       choice = *own;
     }
   }
   if (best == nullptr) return false;
-  if (rest_until_ > now && choice.rank.generation > 0) {
+  if (rest_until_ > now && choice.rank.step > Supply::first_copy) {
     ready_at_ = std::min(ready_at_, rest_until_);
     awake_.clear();
     return false;
   }
   Supply::Offer offer = best->second.supply.offer(choice);
   offer.message.tag = best->first;
-  offer.message.serial = best->second.offered_at = ++serial_;
+  offer.message.serial = ++serial_;
   const CellRun piece = offer.message.rarest.front().cells;
   const Duration length = link_time(board_.own(), piece.size());
   piece_time_ = std::max(length, piece_time_ - piece_time_ / 8);
   if (misses_ > misses_max) rest_until_ = now + length / 2;
-  open_.push_back({serial_, offer.session, best->first, piece, offer.is_counted, now, length});
+  open_.push_back({serial_, offer.session, best->first, piece, offer.copy, now, length});
   window_.offered(length);
   TakerLink& link = links_.at(offer.session);
   ++link.unanswered;

@@ -66,15 +66,14 @@ class OfferSender {
     BlobLayout layout;
     PieceStore* store = nullptr;  ///< null: it is in the cache
     Supply supply{};
-    std::uint32_t offered_at = 0;  ///< the serial of its last offer
-    bool is_used = true;           ///< since the last sweep
+    bool is_used = true;  ///< since the last sweep
   };
   struct OpenOffer {
     std::uint32_t serial = 0;
     SessionId session{};
     SwarmTag tag;
     CellRun piece;
-    bool is_counted = false;
+    Supply::Copy copy{};
     TimePoint sent{};
     Duration length{};
   };

@@ -3,16 +3,42 @@
 
 #include "transfer/offers/link_rates.hpp"
 
-namespace waggle::transfer {
+#include <algorithm>
+#include <utility>
 
-void PeerCells::set(const NodeId& node, const CellSet& cells) {
-  const bool has_shrunk = !(std::exchange(by_peer_[node], cells) - cells).empty();
-  return has_shrunk ? refresh() : count(node, cells);
+namespace waggle::transfer {
+namespace {
+
+/// A refresh visits all peers, so the time between two grows with their number.
+constexpr Duration refresh_pause_per_peer = std::chrono::microseconds(500);
+
+}  // namespace
+
+void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& message) {
+  Entry& entry = by_peer_[node];
+  const CellSet wanted = message.can_fetch && !message.is_prefetch ? message.wanted : CellSet();
+  const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node));
+  const bool has_shrunk = (is_refused && !std::exchange(has_refusal_, true)) ||
+                          !(entry.expected - message.expected).empty() ||
+                          !(entry.importing - message.importing - message.expected).empty() ||
+                          !(entry.wanted - wanted - message.expected).empty();
+  entry = {message.expected, message.importing, wanted,
+           message.is_partial ? cells_max : awaited_end(wanted, message.piece_cells)};
+  count(node, entry);
+  if (has_shrunk && !refresh_at_)
+    refresh_at_ = refreshed_ + refresh_pause_per_peer * static_cast<Duration::rep>(by_peer_.size());
+  handle_timeout(now);
 }
 
 void PeerCells::add(const NodeId& node, CellRun run) {
-  by_peer_[node].add(run);
-  count(node, CellSet(run));
+  by_peer_[node].expected.add(run);
+  count(node, {.expected = CellSet(run)});
+}
+
+void PeerCells::handle_timeout(TimePoint now) {
+  if (refresh_at_.value_or(TimePoint::max()) > now) return;
+  refreshed_ = now;
+  refresh();
 }
 
 void PeerCells::refresh() {
@@ -20,27 +46,41 @@ void PeerCells::refresh() {
     const SwarmPeer* peer = peers_.find(entry.first);
     return peer == nullptr || peer->all;
   });
-  near_ = far_ = level_ = all_ = {};
-  ++version_;
-  for (const auto& [node, cells] : by_peer_) count(node, cells);
+  refresh_at_.reset();
+  const CellSet before = std::exchange(covered_, {});
+  near_ = far_ = wanted_ = ceded_ = {};
+  for (const auto& [node, entry] : by_peer_) count(node, entry);
+  if (!(before - covered_).empty()) work_.claims_changed();
 }
 
-void PeerCells::count(const NodeId& node, const CellSet& cells) {
+void PeerCells::set_origin(bool may_change_fetcher, std::optional<double> rate) {
+  origin_rate_ = rate;
+  if (std::exchange(may_change_fetcher_, may_change_fetcher) != may_change_fetcher) refresh();
+}
+
+bool PeerCells::is_too_slow(const NodeId& node) const {
+  if (!blob_.uses_offers() || !may_change_fetcher_) return false;
+  const NodeStatus& peer = board_.of(node);
+  return is_much_slower(peer, board_.own()) && (!origin_rate_ || *origin_rate_ > rate_of(peer));
+}
+
+// A lease on an import is no promise that the cells exist: their fetcher may have given them up.
+void PeerCells::count(const NodeId& node, const Entry& entry) {
   const SwarmPeer* peer = peers_.find(node);
   if (peer == nullptr || peer->banned || !peer->is_in_reach) return;
-  const bool is_level = !is_slower(board_.of(node), board_.own());
-  const auto grow = [&](CellSet& set) {
-    CellSet grown = set | cells;
-    if (grown == set) return;
-    set = std::move(grown);
-    ++version_;
-  };
-  grow(all_);
-  if (is_level) grow(level_);
+  const NodeStatus& status = board_.of(node);
+  wanted_ = wanted_ | entry.wanted;
+  if (!is_too_slow(node)) covered_ = covered_ | entry.expected;
+  if (may_change_fetcher_ && !has_refusal_ && is_slower(board_.own(), status)) {
+    // A reader of a slice does not wait until a reader of the whole blob gets there.
+    const bool is_patient = !readers_.are_partial() || readers_.are_in_order();
+    ceded_ = ceded_ | (entry.wanted & CellSet({0, is_patient ? cells_max : entry.awaited_end}));
+    covered_ = covered_ | ceded_;
+  }
   if (node_.is_far(node)) {
-    grow(far_);
-  } else if (is_level) {
-    grow(near_);
+    far_ = far_ | entry.expected | entry.importing;
+  } else if (!is_slower(status, board_.own())) {
+    near_ = near_ | entry.expected | entry.importing;
   }
 }
 

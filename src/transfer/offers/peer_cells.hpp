@@ -2,8 +2,9 @@
 // for what a peer nearby is getting.
 #pragma once
 
-#include "transfer/offers/cell_set.hpp"
+#include "transfer/offers/offer_messages.hpp"
 #include "transfer/peers/peer_set.hpp"
+#include "transfer/swarm/reader_set.hpp"
 #include "transfer/waves/status_board.hpp"
 
 #include <map>
@@ -13,41 +14,61 @@ namespace waggle::transfer {
 /// Complete peers are not listed, because SwarmPeer::all says so.
 class PeerCells {
  public:
-  PeerCells(const LocalNode& node, const BlobState& blob, const PeerSet& peers,
-            const StatusBoard& board)
-      : node_(node), blob_(blob), peers_(peers), board_(board) {}
+  PeerCells(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+            const PeerSet& peers, const StatusBoard& board, PendingWork& work)
+      : node_(node), blob_(blob), readers_(readers), peers_(peers), board_(board), work_(work) {}
 
-  void set(const NodeId& node, const CellSet& cells);
+  void set(TimePoint now, const NodeId& node, const NeedMessage& message);
   void add(const NodeId& node, CellRun run);
   /// Due after peers or their rates have changed.
   void refresh();
+  /// Forgets what peers have taken back.
+  void handle_timeout(TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> deadline() const { return refresh_at_; }
+  /// @param may_change_fetcher  false: peers are counted on, whatever their rates
+  /// @param rate  of the origin, if it is known [bytes/s]
+  void set_origin(bool may_change_fetcher, std::optional<double> rate);
 
   /// Of the peers in this zone that are not slower than this node.
   [[nodiscard]] const CellSet& near() const { return near_; }
   /// Of the peers in other zones.
   [[nodiscard]] const CellSet& far() const { return far_; }
-  /// True if peers have or expect all of the chunk.
+  /// What peers would fetch if nobody else did.
+  [[nodiscard]] const CellSet& wanted() const { return wanted_; }
+  /// The part of that which this node leaves to faster peers.
+  [[nodiscard]] const CellSet& ceded() const { return ceded_; }
+  /// The cells that this node need not fetch.
+  [[nodiscard]] const CellSet& covered() const { return covered_; }
   [[nodiscard]] bool covers(ChunkIndex chunk) const {
-    return !all_.empty() && all_.contains(cells_of(blob_.layout(), chunk));
+    return blob_.may_offer() && !covered_.empty() &&
+           covered_.contains(cells_of(blob_.layout(), chunk));
   }
-  /// The same without the peers that are slower than this node.
-  [[nodiscard]] bool is_covered_by_level(ChunkIndex chunk) const {
-    return !level_.empty() && level_.contains(cells_of(blob_.layout(), chunk));
-  }
-  /// Changes with near() and far().
-  [[nodiscard]] std::uint64_t version() const { return version_; }
+  /// True if the peer would hold up a reader of this node for much longer than the origin.
+  [[nodiscard]] bool is_too_slow(const NodeId& node) const;
 
  private:
-  void count(const NodeId& node, const CellSet& cells);
+  struct Entry {
+    CellSet expected{}, importing{}, wanted{};
+    Cell awaited_end = cells_max;  ///< its readers get to later cells only after a long time
+  };
+
+  void count(const NodeId& node, const Entry& entry);
 
   const LocalNode& node_;
   const BlobState& blob_;
+  const ReaderSet& readers_;
   const PeerSet& peers_;
   const StatusBoard& board_;
+  PendingWork& work_;
 
-  std::map<NodeId, CellSet> by_peer_;
-  CellSet near_, far_, level_, all_;
-  std::uint64_t version_ = 0;
+  std::map<NodeId, Entry> by_peer_;
+  CellSet near_, far_, wanted_, ceded_, covered_;
+  TimePoint refreshed_{};
+  std::optional<TimePoint> refresh_at_;
+  std::optional<double> origin_rate_;
+  bool may_change_fetcher_ = true;
+  /// A faster peer cannot use the origin. The others might then be refused one after the other.
+  bool has_refusal_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -56,7 +56,8 @@ OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cel
   std::optional<OfferedPiece> rarest;
   for (const OfferedPiece& rare : offer.rarest) {
     const Cell first = cells.first_from(rare.cells.first).value_or(cells_max);
-    if (first >= rare.cells.end || (first >= awaited && lowest < awaited)) continue;
+    const bool can_wait = first >= awaited && lowest < awaited && rare.generation > 1;
+    if (first >= rare.cells.end || can_wait) continue;
     rarest = at(first);
     break;
   }
@@ -75,9 +76,15 @@ OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cel
 bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
   const bool is_awaited = !readers_.are_all_prefetch() && !readers_.are_all_ahead() &&
                           piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
+  using enum TakeWindow::Part;
+  TakeWindow::Part part = is_awaited ? awaited : later;
   // The origin's bytes share the link, and other nodes wait for them.
-  if (!is_awaited && !demand_.fetching().empty()) return false;
-  if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), is_awaited))
+  if (!demand_.fetching().empty()) {
+    if (!is_awaited) return false;
+    part = beside_fetch;
+  }
+  if (demand_.overdue().overlaps(piece)) part = overdue;
+  if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), part))
     return false;
   const ChunkIndex chunk = chunk_of(blob_.layout(), piece.first);
   if (arriving_.contains(chunk)) return true;
@@ -94,12 +101,12 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   if (peer != nullptr) answer.need = announcer_.need_from(now, *peer);
   const CellSet cells = answer.need & message.cells;
   if (cells.empty()) return out_.send(session, std::move(answer));
-  const std::uint32_t frame_cells =
-      out_.sessions().find(session)->is_wide ? piece_cells_max : block_bytes / cell_bytes;
+  const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
   answer.is_full = !make_room(now, piece.cells);
   if (answer.is_full) return out_.send(session, std::move(answer));
   answer.piece = piece.cells;
+  answer.load = window_.load(link_time(candidates_.board().own(), announcer_.piece_cells()));
   answer.need.remove(piece.cells);
   out_.send(session, std::move(answer));
 

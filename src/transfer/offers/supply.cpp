@@ -5,12 +5,21 @@
 #include "transfer/offers/link_rates.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 namespace {
 
 /// In generations. A slower taker passes little on, so its copy is worth less.
 constexpr unsigned slow_taker_penalty = 2;
+/// The same for a cell that another zone has already, and can pass on.
+constexpr unsigned exported_penalty = 3;
+/// The best of so many takers is nearly as good as the best of all.
+constexpr std::size_t compared_takers = 8;
+
+bool has_any(const CellSet& need, const CellSet& cells, Cell end) {
+  return need.first_in(cells).value_or(cells_max) < end;
+}
 
 }  // namespace
 
@@ -29,6 +38,7 @@ void Supply::add_verified(CellRun run) {
 
 void Supply::remove(CellRun run) {
   for (CellSet& cells : at_most_) cells.remove(run);
+  exported_.remove(run);
   verified_.remove(run);
   from_faster_.remove(run);
 }
@@ -40,14 +50,17 @@ Generation Supply::generation_of(Cell cell) const {
       std::min<std::ptrdiff_t>(first - at_most_.begin(), generation_max));
 }
 
-void Supply::raise(CellRun piece) {
+void Supply::count(CellRun piece, Copy copy) {
+  if (copy == Copy::far) exported_ = exported_ | (CellSet(piece) & cells());
+  if (copy != Copy::near) return;
   const Generation generation = generation_of(piece.first);
   for (std::size_t i = 0; i <= generation && i < generation_max; ++i) at_most_.at(i).remove(piece);
 }
 
-void Supply::lower(CellRun piece) {
+void Supply::uncount(CellRun piece, Copy copy) {
+  if (copy == Copy::far) exported_.remove(piece);
   const Generation generation = generation_of(piece.first);
-  if (generation == 0) return;
+  if (copy != Copy::near || generation == 0) return;
   CellSet& lower = at_most_.at(generation - 1U);
   lower = lower | (CellSet(piece) & at_most_.at(generation));
 }
@@ -79,10 +92,19 @@ void Supply::set_need(SessionId session, CellSet need) {
   if (taker == nullptr) return;
   taker->need = std::move(need);
   taker->awaited_end = awaited_end(taker->need, taker->piece_cells);
+  taker->need_count = taker->need.count();
+  overdue_count_ -= taker->has_overdue ? 1 : 0;
   taker->has_overdue = taker->overdue.first_in(taker->need).has_value();
+  overdue_count_ += taker->has_overdue ? 1 : 0;
+  needed_ = needed_ | taker->need;
+  if (++needs_since_sum_ < takers_.size() / 2) return;
+  needs_since_sum_ = 0;
+  needed_ = {};
+  for (const Taker& each : takers_) needed_ = needed_ | each.need;
 }
 
 void Supply::remove_taker(SessionId session) {
+  set_need(session, {});
   std::erase_if(takers_, [&](const Taker& taker) { return taker.session == session; });
 }
 
@@ -91,8 +113,10 @@ CellSet Supply::reserved() const {
   if (at_most_.front().empty()) return reserved;
   for (const Taker& taker : takers_) {
     if (taker.link->is_far || taker.link->is_slower || taker.link->is_silent) continue;
-    if (taker.need.first_in(at_most_.front()).value_or(cells_max) < taker.awaited_end)
-      reserved = reserved | (taker.need & CellSet({0, taker.awaited_end}));
+    const bool has_room = !taker.is_prefetch && taker.link->full_count == 0;
+    const Cell end = has_room ? cells_max : taker.awaited_end;
+    if (has_any(taker.need, at_most_.front(), end))
+      reserved = reserved | (taker.need & CellSet({0, end}));
   }
   return reserved & at_most_.front();
 }
@@ -105,77 +129,119 @@ CellSet Supply::allowed(const Taker& taker, const CellSet& reserved) const {
   return taker.need - barred;
 }
 
-std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& need,
-                                            const std::optional<Choice>& best) const {
-  if (taker.has_overdue && (need & taker.overdue).first_in(cells())) {
-    const Rank rank{Urgency::overdue, 0};
-    return !best || rank < best->rank ? std::optional(rank) : std::nullopt;
+unsigned Supply::near_step(const CellSet& need, Cell end) const {
+  const auto lowest = std::ranges::partition_point(
+      at_most_, [&](const CellSet& cells) { return !has_any(need, cells, end); });
+  const auto generation = static_cast<unsigned>(lowest - at_most_.begin());
+  const bool lags =
+      generation == 0 && !exported_.empty() && (need & exported_).first_in(at_most_.front());
+  return lags ? catch_up : first_copy + generation;
+}
+
+unsigned Supply::far_step(const CellSet& need, Cell end) const {
+  const CellSet unexported = need - exported_;
+  if (has_any(unexported, at_most_.front(), end)) return first_copy;
+  return first_copy + (has_any(unexported, cells(), end) ? 1 : exported_penalty);
+}
+
+std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& need) const {
+  const auto first = need.first_in(cells());
+  if (!first) return std::nullopt;
+  if (taker.has_overdue && (need & taker.overdue).first_in(cells())) return Rank{Urgency::overdue};
+  const TakerLink& link = *taker.link;
+  const bool is_awaited = *first < taker.awaited_end;
+  const Cell end = is_awaited ? taker.awaited_end : cells_max;
+  Rank rank{is_awaited ? Urgency::awaited : Urgency::later,
+            link.is_far ? far_step(need, end) : near_step(need, end)};
+  // Only this node can start a cell on its way, so that does not wait until a reader gets there.
+  // And a taker that lags awaits only common cells, but must not lose each turn for that.
+  if (!link.is_far && !link.is_slower) {
+    const unsigned rarest = near_step(need, cells_max);
+    if (is_awaited || rarest <= first_copy)
+      rank = std::min(rank, Rank{Urgency::awaited, std::max(rarest, first_copy + 1)});
   }
-  const unsigned penalty = taker.link->is_slower ? slow_taker_penalty : 0;
-  for (const Urgency urgency : {Urgency::awaited, Urgency::later}) {
-    Rank rank{taker.is_prefetch ? Urgency::prefetch : urgency, generation_max + penalty};
-    if (best && rank.urgency > best->rank.urgency) break;
-    if (best && rank.urgency == best->rank.urgency) {
-      if (best->rank.generation <= penalty) break;
-      rank.generation = std::min(rank.generation, best->rank.generation - 1);
-    }
-    const Cell end = urgency == Urgency::awaited ? taker.awaited_end : cells_max;
-    const auto has_any = [&](unsigned generation) {
-      return need.first_in(at_most_.at(generation - penalty)).value_or(cells_max) < end;
-    };
-    if (!has_any(rank.generation)) continue;
-    while (rank.generation > penalty && has_any(rank.generation - 1)) --rank.generation;
-    return rank;
-  }
-  return std::nullopt;
+  if (link.is_slower) rank.step += slow_taker_penalty;
+  if (rank.step > first_copy) rank.load = link.load;
+  if (taker.is_prefetch) rank.urgency = Urgency::prefetch;
+  return rank;
 }
 
 std::optional<Supply::Choice> Supply::choose(TimePoint now, TimePoint& ready_at) const {
+  if (!needed_.first_in(cells())) return std::nullopt;
+  const Rank limit = overdue_count_ > 0
+                         ? Rank{Urgency::overdue}
+                         : Rank{Urgency::awaited, exported_.empty() ? first_copy : catch_up};
+  const bool has_first_copy = needed_.first_in(at_most_.front()).has_value();
   std::optional<Choice> best;
   std::optional<CellSet> for_zone;
-  for (std::size_t i = 0; i < takers_.size() && !cells().empty(); ++i) {
+  std::size_t compared = 0;
+  for (std::size_t i = 0; i < takers_.size(); ++i) {
+    const bool is_enough = compared >= compared_takers && !has_first_copy;
+    if (best && (best->rank <= limit || (is_enough && best->rank.urgency == limit.urgency))) break;
     const std::size_t index = (turn_ + i) % takers_.size();
     const Taker& taker = takers_[index];
     if (taker.need.empty() || taker.link->is_held()) continue;
-    std::optional<Rank> rank = rank_of(taker, taker.need, best);
-    if (rank && taker.link->full_until > now) {
+    ++compared;
+    std::optional<Rank> rank = rank_of(taker, taker.need);
+    if (!rank || (best && *rank >= best->rank)) continue;
+    if (taker.link->full_until > now) {
       ready_at = std::min(ready_at, taker.link->full_until);
       continue;
     }
-    if (rank && (taker.link->is_far || taker.link->is_faster || taker.has_verified_only)) {
+    if (taker.link->is_far || taker.link->is_faster || taker.has_verified_only) {
       if (!for_zone) for_zone = reserved();
-      rank = rank_of(taker, allowed(taker, *for_zone), best);
+      rank = rank_of(taker, allowed(taker, *for_zone));
     }
-    if (rank) best = {*rank, index};
+    if (rank && (!best || *rank < best->rank)) best = {*rank, index, taker.need_count};
   }
   return best;
+}
+
+std::vector<OfferedPiece> Supply::rarest_of(const Taker& taker, CellSet cells) const {
+  std::vector<OfferedPiece> rarest;
+  const auto list = [&](const CellSet& among, Generation generation) {
+    while (rarest.size() < OfferMessage::rarest_max) {
+      const auto first = cells.first_in(among);
+      if (!first) return;
+      rarest.push_back({piece_at(cells, *first, taker.piece_cells), generation});
+      cells.remove(rarest.back().cells);
+    }
+  };
+  if (taker.link->is_far) {
+    list(at_most_.back() - exported_, 0);
+    list(at_most_.back(), 0);
+    return rarest;
+  }
+  // A taker that lags gets what other zones wait for first, so that it can export it.
+  if (!exported_.empty()) {
+    CellSet abroad;
+    for (const Taker& other : takers_) {
+      if (other.link->is_far && !other.link->is_slower) abroad = abroad | other.need;
+    }
+    list((at_most_.front() & abroad) - exported_, 1);
+  }
+  for (Generation generation = 0; generation <= generation_max; ++generation)
+    list(at_most_.at(generation), std::min<Generation>(generation + 1, generation_max));
+  return rarest;
 }
 
 Supply::Offer Supply::offer(const Choice& choice) {
   Taker& taker = takers_.at(choice.taker);
   turn_ = choice.taker + 1;
-  Offer offer{.session = taker.session, .is_counted = !taker.link->is_slower};
+  Offer offer{.session = taker.session, .copy = taker.link->is_far ? Copy::far : Copy::near};
+  if (taker.link->is_slower) offer.copy = Copy::slow;
   offer.message.cells = allowed(taker, taker.link->is_far ? reserved() : CellSet()) & cells();
-  CellSet rest = offer.message.cells;
+  CellSet urgent = offer.message.cells;
   if (choice.rank.urgency == Urgency::overdue) {
-    rest = rest & taker.overdue;
-  } else if (rest.first_from() < taker.awaited_end) {
-    rest = rest & CellSet({0, taker.awaited_end});
+    urgent = urgent & taker.overdue;
+  } else if (urgent.first_from() < taker.awaited_end) {
+    const CellSet awaited({0, taker.awaited_end});
+    urgent = urgent & (offer.copy == Copy::near ? awaited | at_most_.front() : awaited);
   }
-  std::vector<OfferedPiece>& rarest = offer.message.rarest;
-  for (Generation generation = 0; generation <= generation_max;) {
-    const auto first = rest.first_in(at_most_.at(generation));
-    if (!first || rarest.size() == OfferMessage::rarest_max) {
-      ++generation;
-      continue;
-    }
-    const CellRun piece = piece_at(rest, *first, taker.piece_cells);
-    rarest.push_back({piece, std::min<Generation>(generation + 1, generation_max)});
-    rest.remove(piece);
-  }
-  WAGGLE_ASSERT(!rarest.empty());
-  taker.need.remove(rarest.front().cells);
-  if (offer.is_counted) raise(rarest.front().cells);
+  offer.message.rarest = rarest_of(taker, std::move(urgent));
+  WAGGLE_ASSERT(!offer.message.rarest.empty());
+  taker.need.remove(offer.message.rarest.front().cells);
+  count(offer.message.rarest.front().cells, offer.copy);
   return offer;
 }
 
@@ -186,7 +252,10 @@ bool Supply::is_needed() const {
 void Supply::check_invariants() const {
   for (std::size_t i = 0; i < generation_max; ++i)
     WAGGLE_ASSERT((at_most_.at(i) - at_most_.at(i + 1)).empty());
-  WAGGLE_ASSERT(((verified_ | from_faster_) - cells()).empty());
+  WAGGLE_ASSERT(((exported_ | verified_ | from_faster_) - cells()).empty());
+  WAGGLE_ASSERT(
+      std::cmp_equal(overdue_count_, std::ranges::count(takers_, true, &Taker::has_overdue)));
+  for (const Taker& taker : takers_) WAGGLE_ASSERT((taker.need - needed_).empty());
 }
 
 }  // namespace waggle::transfer

@@ -8,6 +8,7 @@
 #include <array>
 #include <compare>
 #include <optional>
+#include <tuple>
 #include <vector>
 
 namespace waggle::transfer {
@@ -22,6 +23,7 @@ struct TakerLink {
   std::uint32_t piece_cells = 1;  ///< of its last offer
   unsigned full_count = 0;        ///< times in a row that it had no room
   TimePoint full_until{};
+  std::uint8_t load = 0;  ///< of its last answer; see TakeMessage
 
   /// More offers would only queue up behind those that it has yet to answer.
   [[nodiscard]] bool is_held() const { return is_silent || (full_count > 0 && unanswered > 0); }
@@ -30,20 +32,33 @@ struct TakerLink {
 class Supply {
  public:
   enum class Urgency : std::uint8_t { overdue, awaited, later, prefetch };
+  /// The steps of a rank. The further copies of a cell follow, one step for each generation.
+  static constexpr unsigned catch_up = 0;    ///< it has left for another zone, but not for this one
+  static constexpr unsigned first_copy = 1;  ///< this node has not sent it yet
   /// The lowest goes first.
   struct Rank {
     Urgency urgency{};
-    unsigned generation = 0;
+    unsigned step = catch_up;
+    unsigned load = 0;  ///< of the taker
     auto operator<=>(const Rank&) const = default;
   };
   struct Choice {
     Rank rank;
     std::size_t taker = 0;
+    std::uint64_t need_count = 0;
+
+    /// Among blobs. If they took turns, they would all end together, and the uplinks would idle
+    /// until the clients have asked for the next ones.
+    [[nodiscard]] bool goes_before(const Choice& other) const {
+      return std::tie(rank, need_count) < std::tie(other.rank, other.need_count);
+    }
   };
+  /// Where a piece is sent: within the zone, out of it, or to a node that passes little on.
+  enum class Copy : std::uint8_t { near, far, slow };
   struct Offer {
     SessionId session{};
-    OfferMessage message;     ///< without tag and serial
-    bool is_counted = false;  ///< the generation of the first piece has been raised
+    OfferMessage message;  ///< without tag and serial
+    Copy copy{};           ///< as which its first piece has been counted
   };
 
   /// @param is_from_faster  such cells go to faster nodes only when they are overdue
@@ -52,9 +67,9 @@ class Supply {
   void add_verified(CellRun run);
   void remove(CellRun run);
   /// The piece has been sent once more.
-  void raise(CellRun piece);
-  /// Takes raise() back.
-  void lower(CellRun piece);
+  void count(CellRun piece, Copy copy);
+  /// Takes count() back.
+  void uncount(CellRun piece, Copy copy);
 
   /// @param link  must outlive the entry
   /// @param piece_cells  this node's limit
@@ -64,7 +79,7 @@ class Supply {
   void set_need(SessionId session, CellSet need);
   void remove_taker(SessionId session);
 
-  /// Takers of the same rank take turns. O(takers)
+  /// Takers of the same rank take turns.
   /// @param ready_at  is lowered to when a taker that had no room may be asked again
   [[nodiscard]] std::optional<Choice> choose(TimePoint now, TimePoint& ready_at) const;
   /// The taker counts as having taken the first piece. @pre nothing has changed since choose()
@@ -79,6 +94,7 @@ class Supply {
     SessionId session{};
     const TakerLink* link = nullptr;
     Cell awaited_end = 0;
+    std::uint64_t need_count = 0;
     std::uint32_t piece_cells = 1;
     bool is_prefetch = false;
     bool has_overdue = false, has_verified_only = false;
@@ -87,20 +103,29 @@ class Supply {
 
   [[nodiscard]] Taker* find(SessionId session);
   [[nodiscard]] Generation generation_of(Cell cell) const;
-  /// Unsent cells that a taker of this zone awaits.
+  /// Unsent cells that a taker of this zone would take.
   [[nodiscard]] CellSet reserved() const;
   /// The part of its need that may be offered to the taker.
   [[nodiscard]] CellSet allowed(const Taker& taker, const CellSet& reserved) const;
-  /// Empty unless the taker goes before `best`.
-  [[nodiscard]] std::optional<Rank> rank_of(const Taker& taker, const CellSet& need,
-                                            const std::optional<Choice>& best) const;
+  /// Empty if none of `need` is here.
+  [[nodiscard]] std::optional<Rank> rank_of(const Taker& taker, const CellSet& need) const;
+  /// Of the best cell of `need` before `end`, for a taker of this zone or another. @pre there is
+  /// one
+  [[nodiscard]] unsigned near_step(const CellSet& need, Cell end) const;
+  [[nodiscard]] unsigned far_step(const CellSet& need, Cell end) const;
+  /// The pieces of `cells` that the taker should get first.
+  [[nodiscard]] std::vector<OfferedPiece> rarest_of(const Taker& taker, CellSet cells) const;
 
   /// By generation: the cells of that or a lower one.
   std::array<CellSet, generation_max + 1> at_most_;
+  CellSet exported_;  ///< sent to another zone
   CellSet verified_;
   CellSet from_faster_;
   std::vector<Taker> takers_;
-  std::size_t turn_ = 0;  ///< the taker that is looked at first
+  CellSet needed_;  ///< all that takers need, and what some needed until a moment ago
+  std::size_t needs_since_sum_ = 0;
+  std::size_t overdue_count_ = 0;  ///< of the takers
+  std::size_t turn_ = 0;           ///< the taker that is looked at first
 };
 
 }  // namespace waggle::transfer

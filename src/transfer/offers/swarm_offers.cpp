@@ -2,6 +2,7 @@
 // requested whole from one peer, whose statement can then convict it.
 #include "transfer/offers/swarm_offers.hpp"
 
+#include "base/timer_table.hpp"
 #include "transfer/offers/link_rates.hpp"
 #include "transfer/swarm/swarm_layers.hpp"
 
@@ -16,6 +17,7 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
     : blob_(state.blob),
       peers_(state.peers),
       board_(context.board),
+      upstream_(state.upstream),
       peer_cells_(state.peer_cells),
       arriving_(state.arriving),
       list_(proof.list),
@@ -30,8 +32,8 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
                 verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
 
-void SwarmOffers::on_need(const NodeId& node, const NeedMessage& message) {
-  if (peers_.find(node) != nullptr) peer_cells_.set(node, message.expected);
+void SwarmOffers::on_need(TimePoint now, const NodeId& node, const NeedMessage& message) {
+  if (peers_.find(node) != nullptr) peer_cells_.set(now, node, message);
 }
 
 void SwarmOffers::on_have(const NodeId& node, std::span<const ChunkIndex> chunks) {
@@ -113,7 +115,7 @@ void SwarmOffers::tick(TimePoint now) {
     if (download.submitted || receiver_.awaits(chunk)) continue;
     const bool is_complete = download.state == Download::State::verifying;
     const bool is_stale = !arriving_.is_flowing(now, chunk, std::chrono::seconds(1));
-    lacks_proof = lacks_proof || (is_complete && is_stale);
+    lacks_proof = lacks_proof || is_complete;
     const bool is_wanted = demand_.wanted().overlaps(cells_of(blob_.layout(), chunk));
     // A slow node may take long for the rest of a chunk, and should not receive its start twice.
     const bool is_in_the_way = is_complete || !arriving_.has_ample_room();
@@ -131,10 +133,16 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
     receiver_.review_peers();
     announcer_.review_peers(now);
   }
-  if (deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
+  if (receiver_.deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
   const bool has_news = demand_.update(now, is_active && !blob_.is_proven());
   if (has_news) publisher_.drop_unfetched();
-  announcer_.announce(now, imports_.update(now) || has_news);
+  announcer_.announce(now, imports_.update(now) || has_news,
+                      !upstream_.is_denied() && upstream_.failures() == 0);
+}
+
+std::optional<TimePoint> SwarmOffers::deadline() const {
+  if (!blob_.may_offer() || !blob_.is_file_open()) return std::nullopt;
+  return earliest(receiver_.deadline(), earliest(announcer_.deadline(), peer_cells_.deadline()));
 }
 
 void SwarmOffers::check_invariants() const {

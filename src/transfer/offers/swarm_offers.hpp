@@ -3,6 +3,7 @@
 #pragma once
 
 #include "transfer/offers/piece_receiver.hpp"
+#include "transfer/origin/upstream_status.hpp"
 
 #include <span>
 
@@ -18,7 +19,7 @@ class SwarmOffers {
   SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
 
   // Messages.
-  void on_need(const NodeId& node, const NeedMessage& message);
+  void on_need(TimePoint now, const NodeId& node, const NeedMessage& message);
   void on_have(const NodeId& node, std::span<const ChunkIndex> chunks);
   /// Returns false if the attestation belongs to a chunk that was requested whole.
   bool on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
@@ -40,7 +41,7 @@ class SwarmOffers {
   void tick(TimePoint now);
   /// Tells the peers what has changed. @param is_active  false: nothing is wanted
   void advance(TimePoint now, bool is_active);
-  [[nodiscard]] std::optional<TimePoint> deadline() const { return receiver_.deadline(); }
+  [[nodiscard]] std::optional<TimePoint> deadline() const;
   /// See Swarm::is_waiting.
   [[nodiscard]] bool is_waiting() const { return imports_.is_waiting(); }
   void check_invariants() const;
@@ -49,6 +50,7 @@ class SwarmOffers {
   const BlobState& blob_;
   const PeerSet& peers_;
   const StatusBoard& board_;
+  const UpstreamStatus& upstream_;
   PeerCells& peer_cells_;
   ArrivingChunks& arriving_;
   MidstateList& list_;

@@ -1,6 +1,8 @@
 // The window follows the shortest recent delay. The mean includes the queue that the window causes.
 #include "transfer/offers/take_window.hpp"
 
+#include "transfer/offers/offer_messages.hpp"
+
 #include <algorithm>
 
 namespace waggle::transfer {
@@ -13,10 +15,19 @@ constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 
 }  // namespace
 
-bool TakeWindow::has_room(Duration length, bool is_awaited) const {
-  const Duration window = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
-  return Duration(static_cast<Duration::rep>(open())) + length <=
-         (is_awaited ? window : window * 3 / 4);
+std::uint64_t TakeWindow::size(Duration length) const {
+  const Duration size = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
+  return std::max<std::uint64_t>(1, size.count());
+}
+
+bool TakeWindow::has_room(Duration length, Part part) const {
+  const auto twelfths = static_cast<std::uint64_t>(part);
+  return open() + static_cast<std::uint64_t>(length.count()) <= size(length) * twelfths / 12;
+}
+
+std::uint8_t TakeWindow::load(Duration length) const {
+  constexpr std::uint64_t full = TakeMessage::load_max;
+  return static_cast<std::uint8_t>(std::min(full, full * open() / size(length)));
 }
 
 Duration TakeWindow::timeout() const { return take_timeout_min + 3 * mean_; }

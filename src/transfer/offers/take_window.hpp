@@ -12,8 +12,12 @@ namespace waggle::transfer {
 /// Amounts are times on this node's link.
 class TakeWindow {
  public:
-  /// Pieces that no reader awaits get only a part of the window.
-  [[nodiscard]] bool has_room(Duration length, bool is_awaited) const;
+  /// How much of the window a piece may use, in twelfths.
+  enum class Part : std::uint8_t { beside_fetch = 4, later = 9, awaited = 12, overdue = 15 };
+
+  [[nodiscard]] bool has_room(Duration length, Part part) const;
+  /// See TakeMessage::load.
+  [[nodiscard]] std::uint8_t load(Duration length) const;
   /// A sender that brings no piece for so long is late.
   [[nodiscard]] Duration timeout() const;
 
@@ -27,6 +31,8 @@ class TakeWindow {
   [[nodiscard]] std::uint64_t open() const { return open_.count(); }
 
  private:
+  [[nodiscard]] std::uint64_t size(Duration length) const;
+
   Tally open_;
   std::array<Duration, 32> delays_{};  ///< the latest
   std::size_t count_ = 0;

@@ -7,9 +7,10 @@
 namespace waggle::transfer {
 namespace {
 
-/// Beyond those of a round trip.
-constexpr int queued_pieces = 3;
-constexpr int queued_pieces_max = 6;
+/// Beyond those of a round trip. Answers come in bursts, so a sender must be able to hold as many
+/// pieces as a taker has open. With half of that, equal nodes use only 93 % of their links.
+constexpr int queued_pieces = 5;
+constexpr int queued_pieces_max = 12;
 /// Declined offers widen the window, at most to twice its size.
 constexpr double taken_share_min = 0.5;
 constexpr Duration offer_timeout_min = std::chrono::milliseconds(30);

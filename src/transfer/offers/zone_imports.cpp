@@ -38,10 +38,9 @@ void ZoneImports::review_holders(TimePoint now, const PeerSet& peers) {
   const StatusBoard& board = candidates_.board();
   for (const NodeId& holder : candidates_.holders()) {
     const SwarmPeer* peer = peers.find(holder);
-    if (is_slower(board.of(holder), board.own())) continue;
     if (candidates_.is_far(holder)) {
       has_far_holder_ = has_far_holder_ || (peer != nullptr && peer->counted);
-    } else if (!candidates_.is_excluded(now, holder) &&
+    } else if (!is_slower(board.of(holder), board.own()) && !candidates_.is_excluded(now, holder) &&
                (peer != nullptr || candidates_.find(holder)->retry_at <= now)) {
       has_near_holder_ = true;
     }
@@ -61,7 +60,8 @@ bool ZoneImports::update(TimePoint now) {
   leased_ = leased_ - unwanted;
   if (has_near_holder_) return leased_ != before;
 
-  const CellSet& need = demand_.need();
+  const CellSet need =
+      has_far_holder_ ? demand_.need() : demand_.need() & (peer_cells_.near() | peer_cells_.far());
   CellSet abroad =
       (has_far_holder_ ? need : need & peer_cells_.far()) - peer_cells_.near() - leased_;
   const std::uint64_t lead = std::max<std::uint64_t>(

@@ -387,7 +387,8 @@ std::uint64_t ExtentFetcher::backlog_chunks() const {
   std::uint64_t missing = 0, requested = 0;
   for (const ExtentIndex extent : held_.to_fetch()) {
     const ChunkRun run = chunks_of_extent(blob_.layout(), extent);
-    for (std::uint32_t i = run.first; i < run.end; ++i) missing += blob_.have().test(i) ? 0 : 1;
+    for (std::uint32_t i = run.first; i < run.end; ++i)
+      missing += blob_.have().test(i) || sources_.is_expected_by_peers(ChunkIndex{i}) ? 0 : 1;
   }
   for (const auto& [id, fetch] : fetches_.all()) {
     if (!fetch.canceled && fetch.next < fetch.end && held_.to_fetch().contains(fetch.extent))

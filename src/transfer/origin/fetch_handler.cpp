@@ -82,7 +82,8 @@ void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
   intake_.fetched(now, fetch->kind, chunk, blocks, link, signature);
   if (blob_.is_ended()) return;
   fetch = fetches_.find(id);  // a verdict on the whole blob ends all fetches
-  if (fetch != nullptr && fetch->cancel_at_chunk) requests_.cancel(now, id);
+  if (fetch != nullptr && (fetch->cancel_at_chunk || (fetch->is_cut && fetch->next >= fetch->end)))
+    requests_.cancel(now, id);
   work_.claims_changed();
 }
 

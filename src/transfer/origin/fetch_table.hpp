@@ -29,6 +29,7 @@ struct SwarmFetch {
   ExtentIndex extent{};
   std::uint32_t first = 0, next = 0, end = 0;  ///< chunks; `end` is 0 while the size is unknown
   bool cancel_at_chunk = false;  ///< to be canceled when its current chunk is complete
+  bool is_cut = false;           ///< `end` lies before the end of its response
   bool canceled = false;
   bool has_bytes = false;
   bool is_read = false;        ///< all its bytes have arrived, so its connection is free
@@ -43,6 +44,7 @@ struct SwarmFetch {
   bool is_streamed = false;            ///< no further request is to run beside it
   bool is_lead = false;                ///< see LongResponses
   std::optional<FetchId> continues{};  ///< see StartFetch
+  bool is_last_resort = false;         ///< it began although peers had promised its first chunk
   bool is_hedge = false;  ///< it races slow holders, which are still asked for its chunks
 
   /// True while it occupies a connection.
@@ -67,6 +69,10 @@ class FetchTable {
   void chunk_stored(TimePoint now, FetchId id, ChunkIndex chunk);
   /// The response of a fetch that began without the size shows where it ends.
   void set_end(FetchId id, std::uint32_t end) { fetches_.at(id).end = end; }
+  void cut(FetchId id, std::uint32_t end) {
+    set_end(id, end);
+    fetches_.at(id).is_cut = true;
+  }
   /// The origin has ignored the range.
   void cover_blob(FetchId id);
   void lease_renewed(TimePoint now, FetchId id) { fetches_.at(id).renewed = now; }

@@ -75,6 +75,7 @@ std::uint32_t OriginRequests::stream_end(std::uint32_t from) const {
 void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
                           const ResponsePlan& plan) {
   fetch.is_lead = plan.is_lead;
+  fetch.is_last_resort = fetch.end > 0 && sources_.is_expected_by_peers(ChunkIndex{fetch.first});
   fetch.continues = command.continues = plan.continues;
   fetch.is_hedge = sources_.are_holders_slow() &&
                    !(is_slicing_ && sources_.partial_wanters().has_slice_readers());
@@ -236,6 +237,15 @@ void OriginRequests::cancel(TimePoint now, FetchId id) {
   responses_.fetch_ended(id, false);
   out_.emit(CancelFetch{id});
   assembler_.refresh(fetch->next, fetch->end);
+}
+
+void OriginRequests::cut(TimePoint now, FetchId id, std::uint32_t end) {
+  const SwarmFetch& fetch = *fetches_.find(id);
+  const ChunkRun rest{end, fetch.end};
+  fetches_.cut(id, end);
+  responses_.drop(id);
+  assembler_.refresh(rest.first, rest.end);
+  if (holds_leases(fetch)) leases_.release(now, leased_blob(), rest);
 }
 
 void OriginRequests::abandon_all(TimePoint now) {

@@ -112,6 +112,9 @@ class OriginRequests {
   void report_permits(TimePoint now);
   /// The fetch stays in the table until the driver reports its end.
   void cancel(TimePoint now, FetchId id);
+  /// The fetch is canceled when it gets to `end`, and the later chunks are free at once.
+  /// @pre it is open, and `end` lies after the chunk that it is reading
+  void cut(TimePoint now, FetchId id, std::uint32_t end);
   void cancel_if(TimePoint now, const auto& matches) {
     for (const auto& [id, fetch] : fetches_.all()) {
       if (!fetch.canceled && matches(fetch)) cancel(now, id);

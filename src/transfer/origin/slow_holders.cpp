@@ -1,5 +1,6 @@
 // Compares the time that the readers' missing bytes take from the holders and from the origin.
 #include "transfer/origin/slow_holders.hpp"
+#include "transfer/offers/link_rates.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
@@ -70,11 +71,16 @@ bool SlowHolders::are_links_slow(std::uint64_t bytes) const {
   const StatusBoard& board = candidates_.board();
   double rate = 0;
   for (const NodeId& holder : candidates_.holders()) {
-    if (board.order_by_rate(board.of(holder)) != WaveOrder::later) return false;
+    const bool is_slow = blob_.uses_offers()
+                             ? is_slower(board.of(holder), board.own())
+                             : board.order_by_rate(board.of(holder)) == WaveOrder::later;
+    if (!is_slow) return false;
     rate += static_cast<double>(board.of(holder).rate);
   }
-  const bool is_long = sources_.are_holders_slow() ||
-                       static_cast<double>(bytes) > rate * to_seconds(2 * tuning_.assumed.latency);
+  // The holders must also send what the peers want. Only offers show that.
+  const auto load = static_cast<double>(std::max(bytes, sources_.wanted_bytes()));
+  const Duration patience = (blob_.uses_offers() ? 1 : 2) * tuning_.assumed.latency;
+  const bool is_long = sources_.are_holders_slow() || load > rate * to_seconds(patience);
   return is_long &&
          1.5 * rate <= std::min(static_cast<double>(board.own().rate), tuning_.origin_rate_max);
 }

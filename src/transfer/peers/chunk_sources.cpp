@@ -31,7 +31,7 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
   if (blame_.has_suspects(chunk)) return false;
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& peer = entry.second;
-    return peer.has(chunk) && peer.is_in_reach &&
+    return peer.has(chunk) && peer.is_in_reach && (peer.all || !cells_.is_too_slow(peer.node)) &&
            (!peer.all || (list_.has_links() && !are_holders_slow_)) &&
            !peer.unprovable.test(to_value(chunk)) && !blame_.is_set_aside(now, entry.first);
   });
@@ -76,7 +76,7 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   });
   // While stripes come, a holder that has no room for this node yet has not failed.
   if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
-  if (is_link_full_) return false;
+  if (is_link_full_ || now - progress_.last_from_peer() < tuning_.holder_timeout) return false;
   const bool is_crowded = candidates_.is_following() ||
                           candidates_.wanters_outnumber_holders(peers_.availability().complete());
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;

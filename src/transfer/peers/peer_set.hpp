@@ -145,7 +145,14 @@ class PeerSet {
   }
   [[nodiscard]] std::size_t outgoing_max() const { return limits::swarm_peers_out * breadth_; }
   /// See SwarmTuning::Peers::slices_factor.
-  void widen() { breadth_ = std::max(breadth_, tuning().slices_factor); }
+  void widen() {
+    breadth_ = blob_.uses_offers() ? 2 * tuning().offers_factor : tuning().slices_factor;
+  }
+  /// Nodes choose their peers among the earlier ones, so few have chosen the last. Those would get
+  /// too few offers.
+  void widen_if_few() {
+    if (peers_.size() < 2 * outgoing_max()) widen();
+  }
   [[nodiscard]] bool any_has_chunks() const;
   /// Unlike SwarmPeer::has, this heeds a ban that the swarm has not applied yet.
   [[nodiscard]] bool can_supply(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {

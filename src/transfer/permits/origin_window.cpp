@@ -69,10 +69,15 @@ void OriginWindow::measure_pace(TimePoint now, Open& open, std::uint64_t bytes) 
   body_seconds_ /= 2;
 }
 
-content::OriginPace OriginWindow::pace() const {
+std::optional<double> OriginWindow::measured_rate() const {
   if (body_bytes_ < tuning_.pace_bytes_min && body_seconds_ < to_seconds(tuning_.round_min))
-    return {latency_.value_or(heard_pace_.latency), heard_pace_.rate};
-  return {latency(), body_bytes_ / std::max(body_seconds_, 1e-4)};
+    return std::nullopt;
+  return body_bytes_ / std::max(body_seconds_, 1e-4);
+}
+
+content::OriginPace OriginWindow::pace() const {
+  if (const auto rate = measured_rate()) return {latency(), *rate};
+  return {latency_.value_or(heard_pace_.latency), heard_pace_.rate};
 }
 
 bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind) {

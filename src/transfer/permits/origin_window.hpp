@@ -101,6 +101,8 @@ class OriginWindow {
   /// The time to a response header; zero before the first.
   [[nodiscard]] Duration latency() const { return latency_.value_or(Duration()); }
   [[nodiscard]] content::OriginPace pace() const;
+  /// Of one connection, if this node has measured it itself [bytes/s].
+  [[nodiscard]] std::optional<double> measured_rate() const;
   /// What the origin may have sent of a request beyond what was read. Socket buffers grow with a
   /// connection's best rate, and are full when the reading has slowed down.
   [[nodiscard]] std::uint64_t unread_bytes_max() const;

@@ -172,12 +172,14 @@ class Encoder {
     return out_.take();
   }
   Bytes operator()(const NeedMessage& m) {
-    begin(11, Kind::need, m.tag)
+    begin(13, Kind::need, m.tag)
         .bin(m.need.to_wire())
         .bin(m.wanted.to_wire())
-        .bin(m.expected.to_wire());
+        .bin(m.expected.to_wire())
+        .bin(m.importing.to_wire());
     out_.bin(m.overdue.to_wire()).bin(m.verified_only.to_wire()).uint(m.piece_cells);
-    return out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order).take();
+    out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order);
+    return out_.boolean(m.can_fetch).take();
   }
   Bytes operator()(const OfferMessage& m) {
     begin(5, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
@@ -185,8 +187,8 @@ class Encoder {
     return out_.take();
   }
   Bytes operator()(const TakeMessage& m) {
-    begin(7, Kind::take, m.tag).uint(m.serial);
-    return put_piece(m.piece).boolean(m.is_full).bin(m.need.to_wire()).take();
+    begin(8, Kind::take, m.tag).uint(m.serial);
+    return put_piece(m.piece).boolean(m.is_full).bin(m.need.to_wire()).uint(m.load).take();
   }
   Bytes operator()(const WithdrawMessage& m) {
     begin(4, Kind::withdraw, m.tag);
@@ -433,16 +435,9 @@ CellRun get_piece(MsgReader& in) {
 }
 
 NeedMessage get_need(MsgReader& in, const SwarmTag& tag) {
-  NeedMessage m{tag,
-                get_cells(in),
-                get_cells(in),
-                get_cells(in),
-                get_cells(in),
-                get_cells(in),
-                get_u32(in, piece_cells_max),
-                in.boolean(),
-                in.boolean(),
-                in.boolean()};
+  NeedMessage m{tag,           get_cells(in), get_cells(in), get_cells(in),
+                get_cells(in), get_cells(in), get_cells(in), get_u32(in, piece_cells_max),
+                in.boolean(),  in.boolean(),  in.boolean(),  in.boolean()};
   if (in.ok() && !std::has_single_bit(m.piece_cells)) in.fail(BaseError::malformed);
   return m;
 }
@@ -513,7 +508,9 @@ SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
     case Kind::offer:
       return get_offer(in, tag);
     case Kind::take:
-      return TakeMessage{tag, get_u32(in, UINT32_MAX), get_piece(in), in.boolean(), get_cells(in)};
+      return TakeMessage{tag,           get_u32(in, UINT32_MAX),
+                         get_piece(in), in.boolean(),
+                         get_cells(in), static_cast<std::uint8_t>(in.uint(TakeMessage::load_max))};
     case Kind::withdraw:
       return WithdrawMessage{tag, get_piece(in)};
   }

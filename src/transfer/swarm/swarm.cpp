@@ -210,7 +210,8 @@ bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
     offers.receiver().give_up(session, withdraw->piece);
   } else if (const auto* need = std::get_if<NeedMessage>(&message)) {
     if (!blob().may_offer() || state_.peers.on_session(session, node) == nullptr) return true;
-    offers.on_need(node, *need);
+    offers.on_need(now, node, *need);
+    if (state_.candidates.has_holders()) origin_.slow_holders.judge(now);
     on_ranges(now, node, ranges_of(*need, blob().layout()));
   } else {
     return false;
@@ -419,6 +420,7 @@ void Swarm::handle_timeout(TimePoint now) {
   };
   if (is_due(pull_.haves.deadline())) pull_.haves.flush(now);
   if (is_due(proof_.prover.deadline())) control_.proofs.advance(now);
+  if (is_due(state_.peer_cells.deadline())) state_.peer_cells.handle_timeout(now);
   if (is_due(prefetch_at_)) prefetch_at_.reset();
   if (is_due(paused_at_)) {
     paused_at_.reset();
@@ -472,6 +474,8 @@ void Swarm::tick(TimePoint now) {
   proof_.verifier.stop_awaiting_links();
   control_.supervisor.tick(now);
   relay_.offers.tick(now);
+  if (blob().uses_offers() && now - blob().began() >= tuning_.holders_period)
+    state_.peers.widen_if_few();
   proof_.prover.choose_leader(now);
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
@@ -540,7 +544,9 @@ bool Swarm::is_waiting() const {
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {
-  if (origin_.probe.blocks_claims(now) || origin_.handover.blocks_claims()) return 0;
+  if (origin_.probe.blocks_claims(now) || origin_.handover.blocks_claims() ||
+      origin_.yield.blocks_claims())
+    return 0;
   return origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
 }
 
@@ -581,9 +587,11 @@ void Swarm::start_transfers(TimePoint now) {
     pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (state_.work.take_roles_changed()) {
     state_.suppliers.update(now);
-    origin_.handover.update(now);
+    if (!blob().uses_offers()) origin_.handover.update(now);
     if (state_.candidates.is_following()) waves_.follows(now);
   }
+  origin_.link_probe.advance(now);
+  origin_.yield.advance(now);
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
   if (blob().may_offer() && state_.arriving.failures().empty()) {

@@ -11,7 +11,7 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
       readers(context.node, blob, context.prng),
       candidates(context.node, blob, work, context.bans, context.board, context.out, context.prng),
       peers(context.node, blob, context.out, work, context.bans),
-      peer_cells(context.node, blob, peers, context.board),
+      peer_cells(context.node, blob, readers, peers, context.board, work),
       fetches(context.node, blob, context.routes),
       upstream(context.node, blob, context.origins, context.prng),
       held(blob, fetches, upstream, work, context.claims, context.routes, context.node,
@@ -83,7 +83,11 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer
       publisher(state.blob, state.candidates, state.fetches, state.held, state.progress,
                 state.relays, relay.sources, relay.topology, relay.forwarder, probe),
       handover(state.blob, state.readers, state.candidates, state.upstream, state.held, requests,
-               state.progress, context.waves) {}
+               state.progress, context.waves),
+      yield(state.blob, state.fetches, state.upstream, state.peer_cells, state.held, requests,
+            state.work),
+      link_probe(state.blob, state.readers, state.fetches, state.arriving, state.upstream,
+                 relay.sources, requests, context.waves) {}
 
 PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                      RelayLayer& relay)

@@ -14,7 +14,9 @@
 #include "transfer/origin/fetch_handler.hpp"
 #include "transfer/origin/fetch_publisher.hpp"
 #include "transfer/origin/fetch_table.hpp"
+#include "transfer/origin/fetch_yield.hpp"
 #include "transfer/origin/held_claims.hpp"
+#include "transfer/origin/link_probe.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/reader_bypass.hpp"
 #include "transfer/origin/segment_start.hpp"
@@ -132,6 +134,8 @@ struct OriginLayer {
   ClaimDemand demand;
   FetchPublisher publisher;
   FetchHandover handover;
+  FetchYield yield;
+  LinkProbe link_probe;
 };
 
 /// Peers, and requests to and from them.

@@ -130,8 +130,8 @@ struct SwarmTuning {
   struct Peers {
     /// On both limits of peers among readers of slices, where few nodes have any one chunk.
     std::size_t slices_factor = 4;
-    /// The same for a swarm that uses offers. A reader of ranges needs a peer that wants the same.
-    std::size_t offers_factor = 6;
+    /// The same for a swarm that uses offers. It doubles among readers of slices.
+    std::size_t offers_factor = 3;
     /// Of the median rate: a slower peer gets one chunk at a time and is replaced first.
     double slow_share = 0.25;
     /// With more partial peers per complete one, seeders should send each chunk once.

@@ -51,6 +51,19 @@ void LinkJudge::peer_slowed(TimePoint now) {
   plan(now, Purpose::measure, Duration());
 }
 
+bool LinkJudge::link_carries(std::uint64_t flow) {
+  if (!is_clearly_faster(flow, rate_)) return false;
+  rate_ = flow;
+  is_confirmed_ = false;
+  return true;
+}
+
+bool LinkJudge::is_rate_open() const {
+  return rate_ > 0 && rate_ < limit_ && node_.config().link_rate == 0 && !is_slow() &&
+         static_cast<double>(rate_) < node_.tuning().slow_holders.origin_rate_max &&
+         node_.view().registrar_candidates().size() <= test_partners;
+}
+
 void LinkJudge::downloads_ended(TimePoint now) {
   if (now - tested_at_ >= recheck_period) plan_retest(now);
 }

@@ -26,6 +26,8 @@ class LinkJudge {
   void fetches_at(TimePoint now, std::uint64_t flow);
   /// Another node's rate has fallen. The cause may be a link that this node shares.
   void peer_slowed(TimePoint now);
+  /// The link has been seen to carry this rate [bytes/s]. Returns true if rate() has risen.
+  bool link_carries(std::uint64_t flow);
   void downloads_ended(TimePoint now);
   /// Payload has been sent or received, so the node is not idle.
   void link_used(TimePoint now) { used_at_ = now; }
@@ -41,6 +43,9 @@ class LinkJudge {
     return std::min(is_lossy_ ? rate_ / 2 : rate_, limit_);
   }
   [[nodiscard]] bool is_slow() const;
+  /// True if the tests had so few partners that these may have been the limit, and an origin could
+  /// be faster.
+  [[nodiscard]] bool is_rate_open() const;
 
  private:
   enum class Purpose : std::uint8_t {

@@ -88,6 +88,7 @@ std::optional<SupplierRank> SupplierChoice::choose(TimePoint now) {
 }
 
 void SupplierChoice::update(TimePoint now) {
+  if (blob_.uses_offers()) return;
   const StatusBoard& board = candidates_.board();
   if (board.has_waves()) candidates_.refresh_row();
   const auto least = choose(now);

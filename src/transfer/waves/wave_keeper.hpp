@@ -42,6 +42,11 @@ class WaveKeeper {
   void sent(TimePoint now, const NodeId& to, std::uint64_t bytes);
   /// Makes update() due, unless it runs periodically at present.
   void wake(TimePoint now);
+  /// See LinkJudge.
+  [[nodiscard]] bool is_rate_open() const { return judge_.is_rate_open(); }
+  void link_carries(TimePoint now, double flow) {
+    if (judge_.link_carries(static_cast<std::uint64_t>(flow))) update_at_ = now;
+  }
   /// A swarm has found nodes ahead of this one.
   void follows(TimePoint now) {
     if (status_.place && status_.place->ticket == 0) update_at_ = now;

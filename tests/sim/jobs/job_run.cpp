@@ -116,7 +116,7 @@ class JobRun {
     world_.request(index, blob_of(range),
                    node.pattern == ReadPattern::whole ? std::nullopt : std::optional(range), at,
                    [this, index, range](const SwarmRead& read) {
-                     if (!read.has_hung_up) return read_over(index, read);
+                     if (!read.has_hung_up) return read_over(index, range, read);
                      request(index, range, world_.now() + pause_of(index));
                    });
   }
@@ -127,12 +127,12 @@ class JobRun {
     return std::ranges::find(stops, world_.now() - job_begin, &JobStop::at)->pause;
   }
 
-  void read_over(NodeIndex index, const SwarmRead& read) {
+  void read_over(NodeIndex index, BlobRange range, const SwarmRead& read) {
     const JobNode& node = plan_.nodes[index];
     JobNodeResult& result = result_.nodes[index];
     trace(index, fmt::format("ReadOver {:.3f}-{:.3f} MiB sparse={} intact={} failed={}",
-                             in_mib(read.range.begin), in_mib(read.range.end), read.is_sparse,
-                             read.is_intact, read.error.has_value()));
+                             in_mib(range.begin), in_mib(range.end), read.is_sparse, read.is_intact,
+                             read.error.has_value()));
     if (read.reader != ReaderId{} && !read.is_sparse) result.asked_for_all = true;
     result.worst_gap = std::max(result.worst_gap, read.worst_gap);
     if (read.is_intact) result.read_bytes += read.range.size();

@@ -36,6 +36,9 @@ These replace a drawn value:
 The exit status is 1 if a read did not finish, a resource leaked or a byte bound was exceeded.
 )";
 
+/// The default of mirror.first_byte.
+constexpr Duration first_byte = std::chrono::seconds(8);
+
 struct Options {
   std::uint64_t first = 1, last = 0;
   bool table = false, trace = false, quiet = false, stops = false, offers = false;
@@ -168,6 +171,13 @@ class Summary {
   std::map<std::string, std::vector<std::pair<double, std::uint64_t>>> samples_;  ///< value, seed
 };
 
+void print_long_waits(const JobResult& result) {
+  for (std::size_t i = 0; i < result.nodes.size(); ++i) {
+    const Duration wait = result.nodes[i].worst_gap;
+    if (wait > first_byte) fmt::print("  n{} waits {:.1f} s\n", i, to_seconds(wait));
+  }
+}
+
 void print_misses(const JobPlan& plan, const JobResult& result) {
   std::vector<double> ratios;
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
@@ -205,6 +215,7 @@ int main(int count, char** arguments) {
     if (options.quiet) continue;
     if (options.table || is_single) fmt::print("{}", job_table(plan, result));
     print_misses(plan, result);
+    print_long_waits(result);
     for (const JobViolation& violation : violations_of(plan, result))
       fmt::print("  FAILED {}: {}\n", violation.kind, violation.detail);
   }

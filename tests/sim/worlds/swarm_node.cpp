@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256_lanes.hpp"
+#include "transfer/waves/link_test.hpp"
 
 #include <algorithm>
 
@@ -409,7 +410,7 @@ void SwarmNode::run(const transfer::SendBlock& send) {
             wrong = wrong_blocks_of(send)] {
              SwarmNode* peer = world.nodes_[to].get();
              if (peer == nullptr) return;
-             peer->count_payload(from, frame.length);
+             if (frame.tag != transfer::link_test_tag) peer->count_payload(from, frame.length);
              peer->on_core([id, frame, wrong](SwarmNode& node) {
                if (node.sessions_.contains(id)) node.received(id, frame, wrong);
              });

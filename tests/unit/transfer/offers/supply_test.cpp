@@ -66,6 +66,37 @@ TEST_SUITE("transfer/supply") {
     CHECK(next().session == first);
   }
 
+  TEST_CASE_FIXTURE(SupplyRig, "a cell that has only been exported is still rare in the zone") {
+    first_link.is_far = true;
+    need(first, {0, 20});
+    for (int i = 0; i < 10; ++i) CHECK(next().session == first);
+    need(second, {0, 10});
+    for (int i = 0; i < 10; ++i) {
+      const Supply::Offer offer = next();
+      CHECK(offer.session == second);
+      CHECK(offer.message.rarest.front().generation == 1);
+    }
+    CHECK(next().session == first);
+    supply.check_invariants();
+  }
+
+  TEST_CASE_FIXTURE(SupplyRig, "among common cells, the taker with the emptier window goes first") {
+    supply.add({1000, 1100}, 3);
+    first_link.load = 12;
+    second_link.load = 4;
+    need(first, {1000, 1050});
+    need(second, {1050, 1100});
+    for (int i = 0; i < 50; ++i) CHECK(next().session == second);
+    CHECK(next().session == first);
+  }
+
+  TEST_CASE_FIXTURE(SupplyRig, "an unsent cell goes before an awaited one that others have too") {
+    supply.remove({0, 900});
+    supply.add({0, 900}, 2);
+    need(first, {0, 1000});
+    CHECK(next().message.rarest.front().cells == CellRun{900, 901});
+  }
+
   TEST_CASE_FIXTURE(SupplyRig, "a taker that had no room gets one offer at a time") {
     need(first, {0, 10});
     first_link.full_count = first_link.unanswered = 1;

@@ -1,0 +1,112 @@
+// Jobs that each need one rule of the scheduler (docs/design/scheduler.md). Times are simulated.
+#include "sim/jobs/job_bounds.hpp"
+#include "sim/jobs/job_run.hpp"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <initializer_list>
+
+using namespace waggle;
+using namespace std::chrono_literals;
+
+namespace {
+
+using limits::MiB;
+
+constexpr double link_rate = 25e6;
+constexpr std::uint64_t job_bytes = 32 * MiB;
+
+/// A node that reads the whole blob in one request.
+sim::JobNode whole_reader(std::size_t zone = 0, Duration start = {}, double rate = link_rate) {
+  return {.zone = zone, .rate = rate, .start = start, .ranges = {{0, job_bytes}}};
+}
+
+sim::JobNode range_reader(Duration start, double rate = link_rate) {
+  sim::JobNode node{.rate = rate, .start = start, .pattern = sim::ReadPattern::whole_ranges};
+  for (std::uint64_t at = 0; at < job_bytes; at += 4 * MiB)
+    node.ranges.push_back({at, at + 4 * MiB});
+  return node;
+}
+
+sim::JobPlan offers_job(std::initializer_list<sim::JobNode> nodes) {
+  sim::JobPlan plan{.seed = 1,
+                    .blob_bytes = job_bytes,
+                    .healthy_rate = link_rate,
+                    .origin_rate = 4 * link_rate,
+                    .ranges_at_once = 4,
+                    .nodes = nodes,
+                    .uses_offers = true};
+  for (const sim::JobNode& node : nodes) plan.zone_count = std::max(plan.zone_count, node.zone + 1);
+  return plan;
+}
+
+/// Plays the job. It must keep its bounds on bytes, and its healthy nodes `factor` times their
+/// time.
+sim::JobResult check_job(const sim::JobPlan& plan, double factor) {
+  sim::JobResult result = sim::run_job(plan);
+  INFO(sim::job_table(plan, result));
+  for (const auto& violation : sim::violations_of(plan, result))
+    FAIL_CHECK(violation.kind << ": " << violation.detail);
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    const sim::JobNode& node = plan.nodes[i];
+    if (node.is_holder || node.rate < plan.healthy_rate) continue;
+    CHECK(to_seconds(result.nodes[i].time.value_or(1h)) <=
+          factor * to_seconds(sim::time_bound(plan, node)));
+  }
+  return result;
+}
+
+}  // namespace
+
+TEST_SUITE("scenario/offers") {
+  TEST_CASE("equal nodes keep their links full") {
+    auto plan = offers_job({});
+    plan.nodes.assign(24, whole_reader());
+    check_job(plan, 1.15);
+  }
+
+  TEST_CASE("a slow node that has requested ranges leaves them to faster ones") {
+    check_job(offers_job({range_reader(0ms, link_rate / 10), range_reader(100ms),
+                          range_reader(100ms), range_reader(100ms)}),
+              1.5);
+  }
+
+  TEST_CASE("a slow node fetches again if the origin refuses the faster ones") {
+    auto plan = offers_job({whole_reader(0, 0ms, link_rate * 0.4)});
+    sim::JobNode keyless = whole_reader(0, 200ms);
+    keyless.is_keyless = true;
+    plan.nodes.insert(plan.nodes.end(), 12, keyless);
+    check_job(plan, 1.2 / 0.4);
+  }
+
+  TEST_CASE("one of two nodes finds out that the other is the slow one") {
+    check_job(offers_job({whole_reader(0, 0ms, link_rate / 10), whole_reader(0, 100ms)}), 1.5);
+    const sim::JobNode holder{.rate = link_rate / 10, .is_holder = true};
+    check_job(offers_job({holder, whole_reader()}), 1.5);
+  }
+
+  TEST_CASE("a slow holder in another zone supplies a reader of short ranges") {
+    sim::JobNode reader{.zone = 1, .rate = link_rate, .pattern = sim::ReadPattern::slice_ranges};
+    reader.ranges = {{8 * MiB, 9 * MiB}};
+    const sim::JobNode holder{.rate = link_rate * 0.4, .is_holder = true};
+    auto plan = offers_job({holder, reader});
+    plan.idle_count = 4;
+    check_job(plan, 2.5);
+  }
+
+  TEST_CASE("a node that joins its zone's holder late exports what the other zone waits for") {
+    const sim::JobNode holder{.rate = link_rate, .is_holder = true};
+    const auto result =
+        check_job(offers_job({holder, whole_reader(1), whole_reader(0, 500ms)}), 1.2);
+    CHECK(result.crossing_bytes <= job_bytes * 11 / 10);
+  }
+
+  TEST_CASE("a reader of a slice does not wait for a long request to get there") {
+    sim::JobNode first{.rate = link_rate, .pattern = sim::ReadPattern::whole_ranges};
+    first.ranges = {{0, 16 * MiB}, {16 * MiB, job_bytes}};
+    sim::JobNode slice{.rate = link_rate, .start = 50ms, .pattern = sim::ReadPattern::slice};
+    slice.ranges = {{12 * MiB, 16 * MiB}};
+    check_job(offers_job({first, slice}), 1.5);
+  }
+}
