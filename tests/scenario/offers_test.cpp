@@ -69,7 +69,7 @@ TEST_SUITE("scenario/offers") {
   TEST_CASE("a slow node that has requested ranges leaves them to faster ones") {
     check_job(offers_job({range_reader(0ms, link_rate / 10), range_reader(100ms),
                           range_reader(100ms), range_reader(100ms)}),
-              1.5);
+              2);
   }
 
   TEST_CASE("a slow node fetches again if the origin refuses the faster ones") {

@@ -16,8 +16,6 @@ namespace {
 constexpr Duration offer_sweep_period = std::chrono::seconds(5);
 /// A taker without room gets no offer for two of its pieces' time. That doubles up to this power.
 constexpr unsigned full_count_max = 4;
-/// After more declined offers in a row, common pieces are offered only every half piece's time.
-constexpr unsigned misses_max = 2;
 
 }  // namespace
 
@@ -87,7 +85,6 @@ void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& messag
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   blob->is_used = true;
   edit(message.tag).set_taker(session, link, message, frame_cells);
-  if (message.need.first_in(blob->supply.cells())) rest_until_ = {};
 }
 
 void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& message) {
@@ -110,12 +107,8 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
     open_.erase(offer);
   }
   if (!message.piece.empty()) {
-    misses_ = 0;
-    rest_until_ = {};
     const Taken taken{session, message.tag, message.piece};
     if (!send(now, taken)) delayed_.push_back(taken);
-  } else if (!message.is_full) {
-    ++misses_;
   }
   Blob* blob = find_in(blobs_, message.tag);
   if (blob == nullptr) return;
@@ -199,7 +192,12 @@ void OfferSender::expire(TimePoint now) {
 }
 
 bool OfferSender::offer_one(TimePoint now) {
-  if (!window_.has_room(piece_time_)) return false;
+  if (awake_.empty() || !window_.has_room(piece_time_)) return false;
+  // An answer usually comes before this timer.
+  if (window_.next_offer_at() > now) {
+    ready_at_ = std::min(ready_at_, window_.next_offer_at() + piece_time_);
+    return false;
+  }
   std::pair<const SwarmTag, Blob>* best = nullptr;
   Supply::Choice choice;
   for (auto tag = awake_.begin(); tag != awake_.end();) {
@@ -212,20 +210,14 @@ bool OfferSender::offer_one(TimePoint now) {
     }
   }
   if (best == nullptr) return false;
-  if (rest_until_ > now && choice.rank.step > Supply::first_copy) {
-    ready_at_ = std::min(ready_at_, rest_until_);
-    awake_.clear();
-    return false;
-  }
   Supply::Offer offer = best->second.supply.offer(choice);
   offer.message.tag = best->first;
   offer.message.serial = ++serial_;
   const CellRun piece = offer.message.rarest.front().cells;
   const Duration length = link_time(board_.own(), piece.size());
   piece_time_ = std::max(length, piece_time_ - piece_time_ / 8);
-  if (misses_ > misses_max) rest_until_ = now + length / 2;
   open_.push_back({serial_, offer.session, best->first, piece, offer.copy, now, length});
-  window_.offered(length);
+  window_.offered(now, length);
   TakerLink& link = links_.at(offer.session);
   ++link.unanswered;
   link.piece_cells = piece.size();

@@ -104,8 +104,6 @@ class OfferSender {
   std::deque<Taken> delayed_;
   std::uint32_t serial_ = 0;
   Duration piece_time_ = std::chrono::milliseconds(1);  ///< of the last offer
-  unsigned misses_ = 0;                                 ///< offers in a row that nobody needed
-  TimePoint rest_until_{};
   TimePoint ready_at_ = TimePoint::max();  ///< then a blob that sleeps may have a taker again
   TimePoint sweep_at_ = TimePoint::max();
 };

@@ -11,6 +11,9 @@ namespace {
 /// pieces as a taker has open. With half of that, equal nodes use only 93 % of their links.
 constexpr int queued_pieces = 5;
 constexpr int queued_pieces_max = 12;
+/// The pace of offers, and for how many pieces' time an unused part of it is saved.
+constexpr int offers_per_piece = 2;
+constexpr int burst_pieces = 3;
 /// Declined offers widen the window, at most to twice its size.
 constexpr double taken_share_min = 0.5;
 constexpr Duration offer_timeout_min = std::chrono::milliseconds(30);
@@ -28,6 +31,12 @@ Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * r
 std::optional<TimePoint> UploadWindow::deadline() const {
   if (waiting_ == Duration()) return std::nullopt;
   return moved_ + waiting_ + std::chrono::milliseconds(1);
+}
+
+void UploadWindow::offered(TimePoint now, Duration length) {
+  open_ += length;
+  next_offer_at_ =
+      std::max(next_offer_at_, now - burst_pieces * length) + length / offers_per_piece;
 }
 
 void UploadWindow::answered(Duration length, std::optional<Duration> round_trip, bool is_taken) {

@@ -21,7 +21,10 @@ class UploadWindow {
   /// When the pieces that wait count as stuck, if none has left by then.
   [[nodiscard]] std::optional<TimePoint> deadline() const;
 
-  void offered(Duration length) { open_ += length; }
+  /// Offers are paced. A burst would fill the takers' windows, and most of it would be declined.
+  [[nodiscard]] TimePoint next_offer_at() const { return next_offer_at_; }
+
+  void offered(TimePoint now, Duration length);
   /// @param round_trip  empty if the offer has timed out, or went to a slower node
   void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
   void queued(TimePoint now, SessionId session, Duration length);
@@ -46,6 +49,7 @@ class UploadWindow {
   Duration round_trip_{};
   double taken_share_ = 1;
   TimePoint moved_{};
+  TimePoint next_offer_at_{};
 };
 
 }  // namespace waggle::transfer

@@ -326,6 +326,7 @@ bool CandidateSet::is_taken_at_supplier(ChunkIndex chunk) const {
 }
 
 bool CandidateSet::is_named_by_faster(ChunkIndex chunk) const {
+  if (blob_.uses_offers()) return false;  // see PeerCells::ceded
   return board_.own().is_slow && std::ranges::any_of(row_.others(), [&](const NodeId& node) {
            return (partial_.contains(node) || (has_holders() && is_in_own_group(node))) &&
                   takes_in_time(node, chunk) && !board_.of(node).is_slow;

@@ -166,6 +166,10 @@ class CandidateSet {
   /// Brings row() up to date with the candidates and the membership, and returns it.
   const RelayRow& refresh_row();
 
+  /// The other nodes that want the blob. Only the relay keeps the row up to date.
+  [[nodiscard]] std::size_t wanter_count() const {
+    return blob_.uses_offers() ? candidates_.size() - holders_.size() : row_.size();
+  }
   /// The other live wanters as of the last refresh_row().
   [[nodiscard]] const RelayRow& row() const { return row_; }
   [[nodiscard]] const std::map<NodeId, PeerCandidate>& all() const { return candidates_; }

@@ -77,7 +77,7 @@ class ChunkSources {
   [[nodiscard]] bool had_followers() const { return candidates_.had_followers(); }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
-  [[nodiscard]] std::size_t wanter_count() const { return candidates_.row().size(); }
+  [[nodiscard]] std::size_t wanter_count() const { return candidates_.wanter_count(); }
 
  private:
   /// True if a holder is sending this node what it has requested, of any blob.

@@ -587,7 +587,7 @@ void Swarm::start_transfers(TimePoint now) {
     pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (state_.work.take_roles_changed()) {
     state_.suppliers.update(now);
-    if (!blob().uses_offers()) origin_.handover.update(now);
+    origin_.handover.update(now);
     if (state_.candidates.is_following()) waves_.follows(now);
   }
   origin_.link_probe.advance(now);

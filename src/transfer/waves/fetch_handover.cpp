@@ -9,6 +9,7 @@ constexpr Duration handover_time = std::chrono::seconds(1);
 }  // namespace
 
 void FetchHandover::update(TimePoint now) {
+  if (blob_.uses_offers()) return;  // see FetchYield
   is_deferring_ = is_offering_ = false;
   const StatusBoard& board = candidates_.board();
   if (!board.own().is_slow && !candidates_.is_following()) return;
