@@ -658,7 +658,11 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
   impl_->context.waves.sent(now, found->peer, length);
-  if (impl_->context.offers.piece_sent(now, session)) return impl_->context.offers.settle(now);
+  if (OfferSender& offers = impl_->context.offers; offers.piece_sent(now, session)) {
+    if (const auto share = offers.take_uplink_share())
+      impl_->context.waves.uplink_collapsed(now, *share);
+    return offers.settle(now);
+  }
   if (session != group_session || !was_full || !found->has_relay_room()) return;
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->resume_relays(now);
 }

@@ -153,6 +153,14 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
   return true;
 }
 
+bool OfferSender::piece_sent(TimePoint now, SessionId session) {
+  const auto piece = window_.sent(now, session);
+  if (!piece) return false;
+  const bool is_witness = !links_.at(session).is_slower;
+  watch_.piece_left(now, session, piece->length, now - piece->queued, is_witness);
+  return true;
+}
+
 void OfferSender::taker_left(const SwarmTag& tag, SessionId session) {
   if (blobs_.contains(tag)) edit(tag).remove_taker(session);
 }

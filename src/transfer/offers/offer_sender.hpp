@@ -3,6 +3,7 @@
 #pragma once
 
 #include "transfer/offers/supply.hpp"
+#include "transfer/offers/uplink_watch.hpp"
 #include "transfer/offers/upload_window.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/waves/status_board.hpp"
@@ -48,7 +49,9 @@ class OfferSender {
   void taker_left(const SwarmTag& tag, SessionId session);
   void session_closed(SessionId session);
   /// Returns false if no piece was waiting for the session.
-  bool piece_sent(TimePoint now, SessionId session) { return window_.sent(now, session); }
+  bool piece_sent(TimePoint now, SessionId session);
+  /// See UplinkWatch::take_share.
+  [[nodiscard]] std::optional<double> take_uplink_share() { return watch_.take_share(); }
   /// Rates or zones may have changed.
   void members_changed();
 
@@ -100,6 +103,7 @@ class OfferSender {
   std::set<SwarmTag> awake_;  ///< the blobs that may have something to offer
   std::map<SessionId, TakerLink> links_;
   UploadWindow window_;
+  UplinkWatch watch_;
   std::deque<OpenOffer> open_;  ///< oldest first
   std::deque<Taken> delayed_;
   std::uint32_t serial_ = 0;

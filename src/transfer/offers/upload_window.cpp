@@ -48,7 +48,7 @@ void UploadWindow::answered(Duration length, std::optional<Duration> round_trip,
 
 void UploadWindow::queued(TimePoint now, SessionId session, Duration length) {
   if (waiting_ == Duration()) moved_ = now;
-  unsent_.push_back({session, length});
+  unsent_.push_back({session, length, now});
   waiting_ += length;
 }
 
@@ -56,13 +56,14 @@ void UploadWindow::set_stuck(Piece& piece) {
   if (!std::exchange(piece.is_stuck, true)) waiting_ -= piece.length;
 }
 
-bool UploadWindow::sent(TimePoint now, SessionId session) {
+std::optional<UploadWindow::Piece> UploadWindow::sent(TimePoint now, SessionId session) {
   const auto piece = std::ranges::find(unsent_, session, &Piece::session);
-  if (piece == unsent_.end()) return false;
+  if (piece == unsent_.end()) return std::nullopt;
   moved_ = now;
   std::for_each(unsent_.begin(), std::next(piece), [this](Piece& each) { set_stuck(each); });
+  const Piece left = *piece;
   unsent_.erase(piece);
-  return true;
+  return left;
 }
 
 void UploadWindow::session_closed(SessionId session) {

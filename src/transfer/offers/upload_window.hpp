@@ -14,6 +14,14 @@ namespace waggle::transfer {
 /// cover one round trip, and a few more pieces may wait. Amounts are times on this node's link.
 class UploadWindow {
  public:
+  struct Piece {
+    SessionId session{};
+    Duration length{};
+    TimePoint queued{};
+    /// A later piece has overtaken it, so it waits for its connection and not for the uplink.
+    bool is_stuck = false;
+  };
+
   /// @param length  of the piece that would be offered
   [[nodiscard]] bool has_room(Duration length) const;
   /// After this time an offer counts as unanswered.
@@ -28,19 +36,12 @@ class UploadWindow {
   /// @param round_trip  empty if the offer has timed out, or went to a slower node
   void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
   void queued(TimePoint now, SessionId session, Duration length);
-  /// The session's oldest piece has left for its socket. Returns false if it has none.
-  bool sent(TimePoint now, SessionId session);
+  /// The session's oldest piece has left for its socket. Returns it, if there is one.
+  std::optional<Piece> sent(TimePoint now, SessionId session);
   void session_closed(SessionId session);
   void handle_timeout(TimePoint now);
 
  private:
-  struct Piece {
-    SessionId session{};
-    Duration length{};
-    /// A later piece has overtaken it, so it waits for its connection and not for the uplink.
-    bool is_stuck = false;
-  };
-
   void set_stuck(Piece& piece);
 
   std::deque<Piece> unsent_;

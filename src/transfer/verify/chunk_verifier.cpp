@@ -234,7 +234,8 @@ void ChunkVerifier::blame_sender(TimePoint now, ChunkIndex chunk, const Download
   blame_.set_aside(now, download.node);
   if (download.crec) blame_.dispute(chunk, *download.crec);
   if (download.from_complete) blame_.accuse(download.node, chunk, *link);
-  list_.chunk_failed(failed_senders);
+  // A peer that has not found the digest wrong yet still sends the refuted bytes.
+  if (download.from_complete || !blob_.is_recovering()) list_.chunk_failed(failed_senders);
 }
 
 void ChunkVerifier::dispute_pending(ChunkIndex chunk) {

@@ -58,6 +58,12 @@ bool LinkJudge::link_carries(std::uint64_t flow) {
   return true;
 }
 
+void LinkJudge::uplink_collapsed(TimePoint now, double share) {
+  if (rate() == 0) return;
+  collapsed_rate_ = 1 + static_cast<std::uint64_t>(share * static_cast<double>(rate()));
+  collapsed_until_ = now + recheck_period;
+}
+
 bool LinkJudge::is_rate_open() const {
   return rate_ > 0 && rate_ < limit_ && node_.config().link_rate == 0 && !is_slow() &&
          static_cast<double>(rate_) < node_.tuning().slow_holders.origin_rate_max &&
@@ -85,6 +91,10 @@ void LinkJudge::plan(TimePoint now, Purpose purpose, Duration delay) {
 
 void LinkJudge::advance(TimePoint now, bool may_test, bool is_downloading) {
   if (const auto result = test_.take_result(now)) apply(now, *result);
+  if (collapsed_until_ && *collapsed_until_ <= now) {
+    collapsed_until_.reset();
+    collapsed_rate_ = UINT64_MAX;
+  }
   turn_at_.reset();
   const auto retest_at = std::exchange(retest_at_, std::nullopt);
   // Multicast datagrams would be lost in the queues that a test fills.
@@ -120,7 +130,8 @@ void LinkJudge::advance(TimePoint now, bool may_test, bool is_downloading) {
 }
 
 std::optional<TimePoint> LinkJudge::deadline() const {
-  return earliest(earliest(turn_at_ ? turn_at_ : test_at_, retest_at_), test_.deadline());
+  return earliest(earliest(turn_at_ ? turn_at_ : test_at_, retest_at_),
+                  earliest(collapsed_until_, test_.deadline()));
 }
 
 TimePoint LinkJudge::first_turn(TimePoint now) {

@@ -28,6 +28,8 @@ class LinkJudge {
   void peer_slowed(TimePoint now);
   /// The link has been seen to carry this rate [bytes/s]. Returns true if rate() has risen.
   bool link_carries(std::uint64_t flow);
+  /// The uplink carries only this share of rate(). That is believed until the next check is due.
+  void uplink_collapsed(TimePoint now, double share);
   void downloads_ended(TimePoint now);
   /// Payload has been sent or received, so the node is not idle.
   void link_used(TimePoint now) { used_at_ = now; }
@@ -40,7 +42,7 @@ class LinkJudge {
   /// In bytes per second; 0: unknown. A lossy link counts half: TCP fills it only while it is idle
   /// and round trips are short.
   [[nodiscard]] std::uint64_t rate() const {
-    return std::min(is_lossy_ ? rate_ / 2 : rate_, limit_);
+    return std::min({is_lossy_ ? rate_ / 2 : rate_, limit_, collapsed_rate_});
   }
   [[nodiscard]] bool is_slow() const;
   /// True if the tests had so few partners that these may have been the limit, and an origin could
@@ -73,6 +75,8 @@ class LinkJudge {
   Prng prng_;
   std::uint64_t rate_;
   std::uint64_t limit_ = UINT64_MAX;
+  std::uint64_t collapsed_rate_ = UINT64_MAX;
+  std::optional<TimePoint> collapsed_until_;
   std::uint64_t checked_flow_ = 0;
   bool is_confirmed_ = false, is_lossy_ = false;
   std::uint32_t attempts_ = 0;  ///< tests in a row that have settled nothing
