@@ -104,8 +104,7 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
     if (!peer.counted) return;
     const Use use = told_[peer.node] = use_of(now, peer);
     message.need = need_for(use);
-    message.verified_only =
-        doubts_.is_doubted(peer.node) ? CellSet({0, cells_max}) : demand_.failed();
+    message.verified_only = verified_only(peer.node);
     out_.send(peer.session, message);
     if (peer.all && !list_.has_links() && !message.need.empty()) list_.request(now, peer);
   };

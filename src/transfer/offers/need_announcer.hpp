@@ -20,9 +20,9 @@ class NeedAnnouncer {
 
   /// The part of the need that may be taken from this peer.
   [[nodiscard]] CellSet need_from(TimePoint now, const SwarmPeer& peer) const;
-  /// True if these cells are taken from the peer only once it has verified them.
-  [[nodiscard]] bool asks_verified(const NodeId& node, CellRun piece) const {
-    return doubts_.is_doubted(node) || demand_.failed().overlaps(piece);
+  /// The cells that are taken from the peer only once it has verified them.
+  [[nodiscard]] CellSet verified_only(const NodeId& node) const {
+    return doubts_.is_doubted(node) ? CellSet({0, cells_max}) : demand_.failed();
   }
   /// In cells.
   [[nodiscard]] std::uint32_t piece_cells() const;

@@ -45,6 +45,7 @@ struct OfferMessage {
   std::uint32_t serial = 0;
   CellSet cells;                     ///< any of these may be taken
   std::vector<OfferedPiece> rarest;  ///< the sender's choice among them, best first
+  CellSet verified{};  ///< those of them that the taker wants only from a verified chunk
 };
 
 /// The answer to every offer.

@@ -11,6 +11,11 @@ void PieceBlame::record(CellRun piece, const NodeId& sender, bool is_verified) {
   senders_[chunk_of(blob_.layout(), piece.first)].push_back({piece, sender, is_verified});
 }
 
+void PieceBlame::record_attestation(ChunkIndex chunk, const NodeId& sender) {
+  const Cell first = cells_of(blob_.layout(), chunk).first;
+  record({first, first}, sender, true);
+}
+
 std::optional<NodeId> PieceBlame::sole_sender(ChunkIndex chunk) const {
   const std::vector<Piece>* pieces = find_in(senders_, chunk);
   const auto is_like_first = [&](const Piece& piece) {

@@ -22,6 +22,8 @@ class PieceBlame {
 
   /// @param is_verified  the sender was asked for verified bytes, or has the whole blob
   void record(CellRun piece, const NodeId& sender, bool is_verified);
+  /// Right bytes fail a false attestation, so its sender counts among those of the chunk.
+  void record_attestation(ChunkIndex chunk, const NodeId& sender);
   /// The node that has sent all of the chunk and has verified it, if there is one.
   [[nodiscard]] std::optional<NodeId> sole_sender(ChunkIndex chunk) const;
   [[nodiscard]] bool has_sent(ChunkIndex chunk, const NodeId& node) const;

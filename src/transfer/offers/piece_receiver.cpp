@@ -99,7 +99,10 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   TakeMessage answer{blob_.tag(), message.serial};
   const SwarmPeer* peer = peers_.on_session(session, node);
   if (peer != nullptr) answer.need = announcer_.need_from(now, *peer);
-  const CellSet cells = answer.need & message.cells;
+  CellSet cells = answer.need & message.cells;
+  // The offer may be older than the NEED that asked for verified cells.
+  if (!cells.empty() && !peer->all)
+    cells = cells - (announcer_.verified_only(node) - message.verified);
   if (cells.empty()) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
@@ -118,7 +121,7 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   takes_.push_back({.session = session,
                     .node = node,
                     .piece = piece,
-                    .is_verified = peer->all || announcer_.asks_verified(node, piece.cells),
+                    .is_verified = peer->all || message.verified.contains(piece.cells),
                     .sent = now,
                     .deadline = now + window_.timeout() + timeout_pieces * on_both_links,
                     .room = window_.take(length)});

@@ -231,6 +231,7 @@ Supply::Offer Supply::offer(const Choice& choice) {
   Offer offer{.session = taker.session, .copy = taker.link->is_far ? Copy::far : Copy::near};
   if (taker.link->is_slower) offer.copy = Copy::slow;
   offer.message.cells = allowed(taker, taker.link->is_far ? reserved() : CellSet()) & cells();
+  if (taker.has_verified_only) offer.message.verified = offer.message.cells & taker.verified_only;
   CellSet urgent = offer.message.cells;
   if (choice.rank.urgency == Urgency::overdue) {
     urgent = urgent & taker.overdue;

@@ -48,8 +48,9 @@ bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
                           const CrecMessage& message) {
   const Download* download = blob_.may_offer() ? arriving_.download(message.chunk) : nullptr;
   if (download == nullptr) return false;
-  if (!download->submitted && !download->crec)
-    verifier_.offer_crec(now, node, relay_source, message);
+  if (download->submitted || download->crec) return true;
+  blame_.record_attestation(message.chunk, node);
+  verifier_.offer_crec(now, node, relay_source, message);
   return true;
 }
 

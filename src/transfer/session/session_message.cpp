@@ -182,9 +182,9 @@ class Encoder {
     return out_.boolean(m.can_fetch).take();
   }
   Bytes operator()(const OfferMessage& m) {
-    begin(5, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
+    begin(6, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
     for (const OfferedPiece& piece : m.rarest) put_piece(piece.cells).uint(piece.generation);
-    return out_.take();
+    return out_.bin(m.verified.to_wire()).take();
   }
   Bytes operator()(const TakeMessage& m) {
     begin(8, Kind::take, m.tag).uint(m.serial);
@@ -449,6 +449,7 @@ OfferMessage get_offer(MsgReader& in, const SwarmTag& tag) {
   while (list.ok() && list.remaining() > 0)
     m.rarest.push_back({get_piece(list), static_cast<Generation>(list.uint(generation_max))});
   in.merge(list);
+  m.verified = get_cells(in);
   return m;
 }
 

@@ -67,8 +67,8 @@ TEST_SUITE("transfer/session_message") {
         NeedMessage{
             .tag = tag(), .need = words, .overdue = ragged, .piece_cells = 4, .is_partial = true},
         "9d14" + tag_msg + words_hex + "c400c400c400" + ragged_hex + "c40004c2c3c2c2");
-    check_golden(OfferMessage{tag(), 9, words, {{{64, 68}, 2}}},
-                 "9515" + tag_msg + "09" + words_hex + "93400402");
+    check_golden(OfferMessage{tag(), 9, words, {{{64, 68}, 2}}, ragged},
+                 "9615" + tag_msg + "09" + words_hex + "93400402" + ragged_hex);
     check_golden(TakeMessage{tag(), 9, {64, 68}, false, ragged, 5},
                  "9816" + tag_msg + "094004c2" + ragged_hex + "05");
     CHECK_FALSE(decodes(TakeMessage{.tag = tag(), .load = TakeMessage::load_max + 1}));
