@@ -148,7 +148,7 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
                   .length = static_cast<std::uint32_t>(end - begin),
                   .relayed = true};
   if (blob->store != nullptr && !blob->store->prepare(frame, piece)) return false;
-  window_.queued(now, taken.session, link_time(board_.own(), piece.size()));
+  window_.queued(now, taken.session, frame.length, link_time(board_.own(), piece.size()));
   out_.send_relayed(now, std::move(frame));
   return true;
 }
@@ -156,8 +156,7 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
 bool OfferSender::piece_sent(TimePoint now, SessionId session) {
   const auto piece = window_.sent(now, session);
   if (!piece) return false;
-  const bool is_witness = !links_.at(session).is_slower;
-  watch_.piece_left(now, session, piece->length, now - piece->queued, is_witness);
+  watch_.piece_left(now, *piece, !links_.at(session).is_slower);
   return true;
 }
 

@@ -11,22 +11,20 @@ constexpr Duration collapse_time = std::chrono::milliseconds(400);
 
 }  // namespace
 
-void UplinkWatch::piece_left(TimePoint now, SessionId session, Duration length, Duration wait,
-                             bool is_witness) {
-  if (wait < late_pieces * length) return period_.reset();
+void UplinkWatch::piece_left(TimePoint now, const UploadWindow::Piece& piece, bool is_witness) {
+  if (now - piece.queued < late_pieces * piece.length) return period_.reset();
   // The uplink may have been idle between the last piece and this one's TAKE.
-  if (!period_ || now - wait > period_->last) {
+  if (!period_ || piece.queued > period_->last) {
     period_ = {now, now};
     return;
   }
   Period& period = *period_;
   period.last = now;
-  period.sent += length;
-  if (is_witness && !period.witness) period.witness = session;
-  if (is_witness && period.witness != session) period.has_second_witness = true;
+  period.bytes += piece.bytes;
+  if (is_witness && !period.witness) period.witness = piece.session;
+  if (is_witness && period.witness != piece.session) period.has_second_witness = true;
   if (!period.has_second_witness || now - period.began < collapse_time) return;
-  const double share = to_seconds(period.sent) / to_seconds(now - period.began);
-  if (4 * share < 1) share_ = share;
+  rate_ = static_cast<double>(period.bytes) / to_seconds(now - period.began);
   period_.reset();
 }
 

@@ -46,9 +46,9 @@ void UploadWindow::answered(Duration length, std::optional<Duration> round_trip,
   taken_share_ += ((is_taken ? 1 : 0) - taken_share_) / 16;
 }
 
-void UploadWindow::queued(TimePoint now, SessionId session, Duration length) {
+void UploadWindow::queued(TimePoint now, SessionId session, std::uint32_t bytes, Duration length) {
   if (waiting_ == Duration()) moved_ = now;
-  unsent_.push_back({session, length, now});
+  unsent_.push_back({session, bytes, length, now});
   waiting_ += length;
 }
 

@@ -16,6 +16,7 @@ class UploadWindow {
  public:
   struct Piece {
     SessionId session{};
+    std::uint32_t bytes = 0;
     Duration length{};
     TimePoint queued{};
     /// A later piece has overtaken it, so it waits for its connection and not for the uplink.
@@ -35,7 +36,7 @@ class UploadWindow {
   void offered(TimePoint now, Duration length);
   /// @param round_trip  empty if the offer has timed out, or went to a slower node
   void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
-  void queued(TimePoint now, SessionId session, Duration length);
+  void queued(TimePoint now, SessionId session, std::uint32_t bytes, Duration length);
   /// The session's oldest piece has left for its socket. Returns it, if there is one.
   std::optional<Piece> sent(TimePoint now, SessionId session);
   void session_closed(SessionId session);

@@ -58,9 +58,9 @@ bool LinkJudge::link_carries(std::uint64_t flow) {
   return true;
 }
 
-void LinkJudge::uplink_collapsed(TimePoint now, double share) {
-  if (rate() == 0) return;
-  collapsed_rate_ = 1 + static_cast<std::uint64_t>(share * static_cast<double>(rate()));
+void LinkJudge::uplink_collapsed(TimePoint now, std::uint64_t flow) {
+  if (flow == 0 || 4 * flow >= rate()) return;
+  collapsed_rate_ = flow;
   collapsed_until_ = now + recheck_period;
 }
 

@@ -28,8 +28,8 @@ class LinkJudge {
   void peer_slowed(TimePoint now);
   /// The link has been seen to carry this rate [bytes/s]. Returns true if rate() has risen.
   bool link_carries(std::uint64_t flow);
-  /// The uplink carries only this share of rate(). That is believed until the next check is due.
-  void uplink_collapsed(TimePoint now, double share);
+  /// The uplink carries only this rate [bytes/s]. That is believed until the next check is due.
+  void uplink_collapsed(TimePoint now, std::uint64_t flow);
   void downloads_ended(TimePoint now);
   /// Payload has been sent or received, so the node is not idle.
   void link_used(TimePoint now) { used_at_ = now; }

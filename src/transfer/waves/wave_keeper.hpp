@@ -44,8 +44,8 @@ class WaveKeeper {
   void wake(TimePoint now);
   /// See LinkJudge.
   [[nodiscard]] bool is_rate_open() const { return judge_.is_rate_open(); }
-  void uplink_collapsed(TimePoint now, double share) {
-    judge_.uplink_collapsed(now, share);
+  void uplink_collapsed(TimePoint now, double flow) {
+    judge_.uplink_collapsed(now, static_cast<std::uint64_t>(flow));
     update_at_ = now;
   }
   void link_carries(TimePoint now, double flow) {

@@ -23,6 +23,7 @@ unit_programs += {'transfer': {'sources': files(
   'multicast/multicast_seal_test.cpp',
   'offers/cell_set_test.cpp',
   'offers/supply_test.cpp',
+  'offers/uplink_watch_test.cpp',
   'origin/lazy_reads_test.cpp',
   'origin/origin_parts_test.cpp',
   'origin/quota_test.cpp',
