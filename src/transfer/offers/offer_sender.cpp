@@ -147,7 +147,8 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
                   .offset = static_cast<std::uint32_t>(begin - blob->layout.chunk_offset(chunk)),
                   .length = static_cast<std::uint32_t>(end - begin),
                   .relayed = true};
-  if (blob->store != nullptr && !blob->store->prepare(frame, piece)) return false;
+  const bool is_doubted = blob->supply.wants_verified(taken.session, piece);
+  if (blob->store != nullptr && !blob->store->prepare(frame, piece, is_doubted)) return false;
   window_.queued(now, taken.session, frame.length, link_time(board_.own(), piece.size()));
   out_.send_relayed(now, std::move(frame));
   return true;

@@ -21,7 +21,8 @@ class PieceStore {
   virtual ~PieceStore() = default;
   /// Fills in the frame's `swarm` and `source`, and sends what must precede it. Returns false if
   /// the piece has to wait until its chunk is verified.
-  virtual bool prepare(SendBlock& frame, CellRun piece) = 0;
+  /// @param is_doubted  the taker wants it from a verified chunk, and gets that chunk's attestation
+  virtual bool prepare(SendBlock& frame, CellRun piece, bool is_doubted) = 0;
 };
 
 class OfferSender {

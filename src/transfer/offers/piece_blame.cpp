@@ -11,9 +11,13 @@ void PieceBlame::record(CellRun piece, const NodeId& sender, bool is_verified) {
   senders_[chunk_of(blob_.layout(), piece.first)].push_back({piece, sender, is_verified});
 }
 
-void PieceBlame::record_attestation(ChunkIndex chunk, const NodeId& sender) {
-  const Cell first = cells_of(blob_.layout(), chunk).first;
-  record({first, first}, sender, true);
+void PieceBlame::record_attestation(const NodeId& sender, const CrecMessage& message,
+                                    bool is_used) {
+  const Claim claim{message.hash, message.link};
+  const auto [entry, is_first] = claims_[message.chunk].try_emplace(sender, claim);
+  if (entry->second != claim) entry->second.reset();
+  const Cell first = cells_of(blob_.layout(), message.chunk).first;
+  if (is_used && is_first) record({first, first}, sender, true);
 }
 
 std::optional<NodeId> PieceBlame::sole_sender(ChunkIndex chunk) const {
@@ -33,14 +37,23 @@ bool PieceBlame::has_sent(ChunkIndex chunk, const NodeId& node) const {
 void PieceBlame::chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> blocks) {
   auto entry = senders_.extract(chunk);
   if (entry && cases_.size() < limits::relay_evidence_max)
-    cases_.push_back({chunk, std::move(entry.mapped()), {blocks.begin(), blocks.end()}});
+    cases_.push_back(
+        {chunk, std::move(entry.mapped()), {blocks.begin(), blocks.end()}, claims_[chunk]});
+  claims_.erase(chunk);
+}
+
+void PieceBlame::punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec) {
+  blame_.set_aside(now, sender);
+  const std::optional<Claim>* claim = find_in(failed.claims, sender);
+  if (crec != nullptr && claim != nullptr && *claim == Claim{crec->hash, crec->link})
+    bans_.score(now, sender, PeerScores::wrong_bytes);
 }
 
 std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
-                                          std::span<const ChunkHash> truth) {
+                                          std::span<const ChunkHash> truth, const Crec* crec) {
   constexpr Cell block_cells = block_bytes / cell_bytes;
   std::set<NodeId> changed;
-  senders_.erase(chunk);
+  forget(chunk);
   for (const Case& failed : cases_) {
     if (failed.chunk != chunk || failed.blocks.size() != truth.size()) continue;
     for (std::uint32_t i = 0; i < truth.size(); ++i) {
@@ -53,7 +66,7 @@ std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
         senders.insert(piece.sender);
         are_verified = are_verified && piece.is_verified;
       }
-      if (are_verified && senders.size() == 1) blame_.set_aside(now, *senders.begin());
+      if (are_verified && senders.size() == 1) punish(now, *senders.begin(), failed, crec);
       doubted_.insert(senders.begin(), senders.end());
       changed.merge(senders);
     }
@@ -64,6 +77,7 @@ std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
 
 void PieceBlame::reset() {
   senders_.clear();
+  claims_.clear();
   cases_.clear();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "transfer/offers/cell_set.hpp"
+#include "transfer/session/session_message.hpp"
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/peer_bans.hpp"
 
@@ -15,23 +16,31 @@ namespace waggle::transfer {
 
 /// A peer may pass wrong bytes on in good faith. So the sender of a wrong block is only *doubted*:
 /// from then on it is asked for verified chunks alone. If such a piece is wrong too, the sender is
-/// set aside.
+/// set aside. It is banned if it has also named the true attestation, which it cannot have checked.
 class PieceBlame {
  public:
-  PieceBlame(const BlobState& blob, BlameLedger& blame) : blob_(blob), blame_(blame) {}
+  PieceBlame(const BlobState& blob, BlameLedger& blame, PeerBans& bans)
+      : blob_(blob), blame_(blame), bans_(bans) {}
 
   /// @param is_verified  the sender was asked for verified bytes, or has the whole blob
   void record(CellRun piece, const NodeId& sender, bool is_verified);
-  /// Right bytes fail a false attestation, so its sender counts among those of the chunk.
-  void record_attestation(ChunkIndex chunk, const NodeId& sender);
+  /// @param is_used  the chunk is checked by it. Right bytes fail a false attestation, so its
+  /// sender
+  ///   then counts among those of the chunk
+  void record_attestation(const NodeId& sender, const CrecMessage& message, bool is_used);
   /// The node that has sent all of the chunk and has verified it, if there is one.
   [[nodiscard]] std::optional<NodeId> sole_sender(ChunkIndex chunk) const;
   [[nodiscard]] bool has_sent(ChunkIndex chunk, const NodeId& node) const;
   /// Keeps the evidence until the right bytes show which blocks were wrong.
   void chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> blocks);
   /// Returns the senders whose standing has changed.
-  std::set<NodeId> chunk_proven(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> truth);
-  void forget(ChunkIndex chunk) { senders_.erase(chunk); }
+  /// @param crec  that the right bytes have passed, or null
+  std::set<NodeId> chunk_proven(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> truth,
+                                const Crec* crec);
+  void forget(ChunkIndex chunk) {
+    senders_.erase(chunk);
+    claims_.erase(chunk);
+  }
   void reset();
 
   [[nodiscard]] bool is_doubted(const NodeId& node) const { return doubted_.contains(node); }
@@ -42,16 +51,30 @@ class PieceBlame {
     NodeId sender;
     bool is_verified = false;
   };
+  /// What a sender says that the chunk is.
+  struct Claim {
+    ChunkHash hash{};
+    std::optional<LinkProof> link;
+    bool operator==(const Claim&) const = default;
+  };
+  /// By sender; empty if it has made different ones.
+  using Claims = std::map<NodeId, std::optional<Claim>>;
   struct Case {
     ChunkIndex chunk{};
     std::vector<Piece> pieces;
     std::vector<ChunkHash> blocks;
+    Claims claims;
   };
+
+  /// The sender alone has sent a wrong block, as verified.
+  void punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec);
 
   const BlobState& blob_;
   BlameLedger& blame_;
+  PeerBans& bans_;
 
   std::map<ChunkIndex, std::vector<Piece>> senders_;
+  std::map<ChunkIndex, Claims> claims_;
   std::vector<Case> cases_;
   std::set<NodeId> doubted_;
 };

@@ -58,12 +58,13 @@ void PiecePublisher::withdraw(ChunkIndex chunk) {
   sender_.edit(blob_.tag()).remove(cells_of(blob_.layout(), chunk));
 }
 
-bool PiecePublisher::prepare(SendBlock& frame, CellRun piece) {
+bool PiecePublisher::prepare(SendBlock& frame, CellRun piece, bool is_doubted) {
   const ChunkIndex chunk = frame.chunk;
   const bool is_last = piece.end == cells_of(blob_.layout(), chunk).end;
   frame.swarm = blob_.partial_file();
   if (blob_.has(chunk)) {
-    if (is_last && verifier_.crec(chunk) != nullptr) verifier_.send_crec(frame.session, chunk);
+    if ((is_last || is_doubted) && verifier_.crec(chunk) != nullptr)
+      verifier_.send_crec(frame.session, chunk);
     return true;
   }
   frame.source = fetched_.contains(chunk) ? fetch_source : relay_source;

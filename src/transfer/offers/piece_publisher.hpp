@@ -31,7 +31,7 @@ class PiecePublisher final : public PieceStore {
   void chunk_stored(ChunkIndex chunk);
   void withdraw(ChunkIndex chunk);
 
-  bool prepare(SendBlock& frame, CellRun piece) override;
+  bool prepare(SendBlock& frame, CellRun piece, bool is_doubted) override;
 
  private:
   const BlobState& blob_;

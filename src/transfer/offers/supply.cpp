@@ -250,6 +250,11 @@ bool Supply::is_needed() const {
   return std::ranges::any_of(takers_, [](const Taker& taker) { return !taker.need.empty(); });
 }
 
+bool Supply::wants_verified(SessionId session, CellRun piece) const {
+  const auto taker = std::ranges::find(takers_, session, &Taker::session);
+  return taker != takers_.end() && taker->verified_only.overlaps(piece);
+}
+
 void Supply::check_invariants() const {
   for (std::size_t i = 0; i < generation_max; ++i)
     WAGGLE_ASSERT((at_most_.at(i) - at_most_.at(i + 1)).empty());

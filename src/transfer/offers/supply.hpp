@@ -87,6 +87,7 @@ class Supply {
 
   [[nodiscard]] const CellSet& cells() const { return at_most_.back(); }
   [[nodiscard]] bool is_needed() const;
+  [[nodiscard]] bool wants_verified(SessionId session, CellRun piece) const;
   void check_invariants() const;
 
  private:

@@ -25,7 +25,7 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       out_(context.out),
       demand_(blob_, state.readers, state.fetches, arriving_),
       imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
-      blame_(blob_, proof.blame),
+      blame_(blob_, proof.blame, context.bans),
       publisher_(blob_, state.fetches, arriving_, verifier_, context.offers, out_),
       announcer_(blob_, state.readers, state.candidates, peers_, demand_, imports_, blame_,
                  proof.blame, list_, out_),
@@ -48,9 +48,9 @@ bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
                           const CrecMessage& message) {
   const Download* download = blob_.may_offer() ? arriving_.download(message.chunk) : nullptr;
   if (download == nullptr) return false;
-  if (download->submitted || download->crec) return true;
-  blame_.record_attestation(message.chunk, node);
-  verifier_.offer_crec(now, node, relay_source, message);
+  if (download->submitted || peers_.find(node) == nullptr) return true;
+  blame_.record_attestation(node, message, !download->crec);
+  if (!download->crec) verifier_.offer_crec(now, node, relay_source, message);
   return true;
 }
 
@@ -76,7 +76,10 @@ void SwarmOffers::chunk_stored(TimePoint now, ChunkIndex chunk, std::span<const 
   if (!blob_.may_offer()) return;
   receiver_.chunk_stored(chunk);
   publisher_.chunk_stored(chunk);
-  for (const NodeId& node : blame_.chunk_proven(now, chunk, blocks)) announcer_.repeat_to(node);
+  const auto* own = verifier_.crec(chunk);
+  const Crec* truth = own != nullptr ? &own->crec : nullptr;
+  for (const NodeId& node : blame_.chunk_proven(now, chunk, blocks, truth))
+    announcer_.repeat_to(node);
 }
 
 void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download download,
