@@ -24,9 +24,8 @@ class PieceBlame {
 
   /// @param is_verified  the sender was asked for verified bytes, or has the whole blob
   void record(CellRun piece, const NodeId& sender, bool is_verified);
-  /// @param is_used  the chunk is checked by it. Right bytes fail a false attestation, so its
-  /// sender
-  ///   then counts among those of the chunk
+  /// Right bytes fail a false attestation, so its sender counts among those of the chunk.
+  /// @param is_used  the chunk is checked by this one
   void record_attestation(const NodeId& sender, const CrecMessage& message, bool is_used);
   /// The node that has sent all of the chunk and has verified it, if there is one.
   [[nodiscard]] std::optional<NodeId> sole_sender(ChunkIndex chunk) const;

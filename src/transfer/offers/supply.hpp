@@ -110,8 +110,8 @@ class Supply {
   [[nodiscard]] CellSet allowed(const Taker& taker, const CellSet& reserved) const;
   /// Empty if none of `need` is here.
   [[nodiscard]] std::optional<Rank> rank_of(const Taker& taker, const CellSet& need) const;
-  /// Of the best cell of `need` before `end`, for a taker of this zone or another. @pre there is
-  /// one
+  /// Of the best cell of `need` before `end`, for a taker of this zone or another.
+  /// @pre such a cell is here
   [[nodiscard]] unsigned near_step(const CellSet& need, Cell end) const;
   [[nodiscard]] unsigned far_step(const CellSet& need, Cell end) const;
   /// The pieces of `cells` that the taker should get first.
