@@ -105,6 +105,7 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   if (offer != open_.end() && offer->session == session) {
     close(*offer, link->is_slower ? std::nullopt : std::optional(now - offer->sent), message.piece);
     open_.erase(offer);
+    answered_at_ = now;
   }
   if (!message.piece.empty()) {
     const Taken taken{session, message.tag, message.piece};
@@ -181,6 +182,7 @@ void OfferSender::expire(TimePoint now) {
   window_.handle_timeout(now);
   while (!open_.empty() && now - open_.front().sent >= window_.answer_timeout()) {
     links_.at(open_.front().session).is_silent = true;
+    if (answered_at_ < open_.front().sent) window_.lengthen_round_trip();
     close(open_.front(), std::nullopt, {});
     open_.pop_front();
   }

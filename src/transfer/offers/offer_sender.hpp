@@ -108,6 +108,7 @@ class OfferSender {
   std::deque<OpenOffer> open_;  ///< oldest first
   std::deque<Taken> delayed_;
   std::uint32_t serial_ = 0;
+  TimePoint answered_at_{};                             ///< when an offer was last answered in time
   Duration piece_time_ = std::chrono::milliseconds(1);  ///< of the last offer
   TimePoint ready_at_ = TimePoint::max();  ///< then a blob that sleeps may have a taker again
   TimePoint sweep_at_ = TimePoint::max();

@@ -1,6 +1,7 @@
 // The unions only grow between two calls of refresh(), so a statement costs a few set operations.
 #include "transfer/offers/peer_cells.hpp"
 
+#include "transfer/map_helpers.hpp"
 #include "transfer/offers/link_rates.hpp"
 
 #include <algorithm>
@@ -11,14 +12,18 @@ namespace {
 
 /// A refresh visits all peers, so the time between two grows with their number.
 constexpr Duration refresh_pause_per_peer = std::chrono::microseconds(500);
+/// Faster peers find out one after the other that they have no credential, and nobody fetches
+/// meanwhile. After so many, this node fetches itself.
+constexpr std::size_t refusals_max = 5;
 
 }  // namespace
 
 void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& message) {
   Entry& entry = by_peer_[node];
   const CellSet wanted = message.can_fetch && !message.is_prefetch ? message.wanted : CellSet();
-  const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node));
-  const bool has_shrunk = (is_refused && !std::exchange(has_refusal_, true)) ||
+  const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node)) &&
+                          refused_.size() < refusals_max;
+  const bool has_shrunk = (is_refused && refused_.insert(node).second) ||
                           !(entry.expected - message.expected).empty() ||
                           !(entry.importing - message.importing - message.expected).empty() ||
                           !(entry.wanted - wanted - message.expected).empty();
@@ -35,6 +40,15 @@ void PeerCells::add(const NodeId& node, CellRun run) {
   count(node, {.expected = CellSet(run)});
 }
 
+void PeerCells::mute(const CellSet& overdue) {
+  for (const auto& [node, peer] : peers_.all()) {
+    const Entry* entry = find_in(by_peer_, node);
+    if (peer.all || (entry != nullptr && (entry->expected | entry->importing).first_in(overdue)))
+      mute_.insert(node);
+  }
+  refresh();
+}
+
 void PeerCells::handle_timeout(TimePoint now) {
   if (refresh_at_.value_or(TimePoint::max()) > now) return;
   refreshed_ = now;
@@ -46,6 +60,7 @@ void PeerCells::refresh() {
     const SwarmPeer* peer = peers_.find(entry.first);
     return peer == nullptr || peer->all;
   });
+  std::erase_if(mute_, [&](const NodeId& node) { return peers_.find(node) == nullptr; });
   refresh_at_.reset();
   const CellSet before = std::exchange(covered_, {});
   near_ = far_ = wanted_ = ceded_ = {};
@@ -67,11 +82,11 @@ bool PeerCells::is_too_slow(const NodeId& node) const {
 // A lease on an import is no promise that the cells exist: their fetcher may have given them up.
 void PeerCells::count(const NodeId& node, const Entry& entry) {
   const SwarmPeer* peer = peers_.find(node);
-  if (peer == nullptr || peer->banned || !peer->is_in_reach) return;
+  if (peer == nullptr || peer->banned || !peer->is_in_reach || is_mute(node)) return;
   const NodeStatus& status = board_.of(node);
   wanted_ = wanted_ | entry.wanted;
   if (!is_too_slow(node)) covered_ = covered_ | entry.expected;
-  if (may_change_fetcher_ && !has_refusal_ && is_slower(board_.own(), status)) {
+  if (may_change_fetcher_ && refused_.size() < refusals_max && is_slower(board_.own(), status)) {
     // A reader of a slice does not wait until a reader of the whole blob gets there.
     const bool is_patient = !readers_.are_partial() || readers_.are_in_order();
     ceded_ = ceded_ | (entry.wanted & CellSet({0, is_patient ? cells_max : entry.awaited_end}));

@@ -8,6 +8,7 @@
 #include "transfer/waves/status_board.hpp"
 
 #include <map>
+#include <set>
 
 namespace waggle::transfer {
 
@@ -20,6 +21,11 @@ class PeerCells {
 
   void set(TimePoint now, const NodeId& node, const NeedMessage& message);
   void add(const NodeId& node, CellRun run);
+  /// The peers that should have offered these cells are not counted on until they speak again.
+  void mute(const CellSet& overdue);
+  void unmute(const NodeId& node) {
+    if (mute_.erase(node) > 0) refresh();
+  }
   /// Due after peers or their rates have changed.
   void refresh();
   /// Forgets what peers have taken back.
@@ -43,6 +49,14 @@ class PeerCells {
     return blob_.may_offer() && !covered_.empty() &&
            covered_.contains(cells_of(blob_.layout(), chunk));
   }
+  [[nodiscard]] bool cedes(ChunkIndex chunk) const {
+    return !ceded_.empty() && ceded_.overlaps(cells_of(blob_.layout(), chunk));
+  }
+  /// True if a peer has the chunk, is getting it, or could fetch it and wants it.
+  [[nodiscard]] bool may_come(ChunkIndex chunk) const {
+    return blob_.may_offer() && (covered_ | wanted_).overlaps(cells_of(blob_.layout(), chunk));
+  }
+  [[nodiscard]] bool is_mute(const NodeId& node) const { return mute_.contains(node); }
   /// True if the peer would hold up a reader of this node for much longer than the origin.
   [[nodiscard]] bool is_too_slow(const NodeId& node) const;
 
@@ -62,13 +76,13 @@ class PeerCells {
   PendingWork& work_;
 
   std::map<NodeId, Entry> by_peer_;
+  std::set<NodeId> mute_;
   CellSet near_, far_, wanted_, ceded_, covered_;
   TimePoint refreshed_{};
   std::optional<TimePoint> refresh_at_;
   std::optional<double> origin_rate_;
   bool may_change_fetcher_ = true;
-  /// A faster peer cannot use the origin. The others might then be refused one after the other.
-  bool has_refusal_ = false;
+  std::set<NodeId> refused_;  ///< faster peers that could not use the origin
 };
 
 }  // namespace waggle::transfer

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace waggle::transfer {
@@ -40,6 +41,8 @@ class PieceBlame {
     senders_.erase(chunk);
     claims_.erase(chunk);
   }
+  /// A culprit has been found, whose bytes the others may only have passed on. Returns them.
+  [[nodiscard]] std::set<NodeId> clear_doubts() { return std::exchange(doubted_, {}); }
   void reset();
 
   [[nodiscard]] bool is_doubted(const NodeId& node) const { return doubted_.contains(node); }

@@ -144,15 +144,15 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
   }
   const Take take = std::move(*found);
   takes_.erase(found);
-  if (take.is_late) {
-    announcer_.set_late(take.node, false);
-  } else {
-    window_.arrived(now - take.sent);
-  }
+  window_.arrived(now, take.sent, take.is_late);
+  bool owes_more = false;
   for (Take& other : takes_) {
-    if (other.session == session)
-      other.deadline = std::max(other.deadline, now + window_.timeout());
+    if (other.session != session) continue;
+    owes_more = owes_more || other.is_late;
+    other.deadline =
+        std::max(other.deadline, now + (other.is_late ? late_piece_time : window_.timeout()));
   }
+  if (take.is_late && !owes_more) announcer_.set_late(take.node, false);
   if (here_.overlaps(take.piece.cells) || !arriving_.contains(frame.chunk)) {
     ++out_.stats().duplicate_blocks;
     const CellSet missing = CellSet(take.piece.cells) - here_;

@@ -10,6 +10,8 @@ namespace waggle::transfer {
 namespace {
 
 constexpr Duration overdue_wait_min = std::chrono::milliseconds(600);
+/// A frozen peer keeps its session for a long time, and must not keep a node from the origin.
+constexpr Duration mute_after = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -36,6 +38,13 @@ void SwarmOffers::on_need(TimePoint now, const NodeId& node, const NeedMessage& 
   if (peers_.find(node) != nullptr) peer_cells_.set(now, node, message);
 }
 
+void SwarmOffers::on_offer(TimePoint now, SessionId session, const NodeId& node,
+                           const OfferMessage& message) {
+  quiet_since_ = now;
+  peer_cells_.unmute(node);
+  receiver_.on_offer(now, session, node, message);
+}
+
 void SwarmOffers::on_have(const NodeId& node, std::span<const ChunkIndex> chunks) {
   if (!blob_.may_offer() || peers_.find(node) == nullptr) return;
   for (const ChunkIndex chunk : chunks) {
@@ -50,7 +59,11 @@ bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
   if (download == nullptr) return false;
   if (download->submitted || peers_.find(node) == nullptr) return true;
   blame_.record_attestation(node, message, !download->crec);
-  if (!download->crec) verifier_.offer_crec(now, node, relay_source, message);
+  if (download->crec || verifier_.offer_crec(now, node, relay_source, message)) return true;
+  // Its signer is banned. Whole requests find a peer with another proof, or else the origin.
+  arriving_.count_failure(message.chunk, false);
+  receiver_.discard(message.chunk);
+  out_.emit(DropBuffer{blob_.id(), message.chunk, relay_source});
   return true;
 }
 
@@ -64,6 +77,7 @@ void SwarmOffers::peer_ready(const NodeId& node) {
 void SwarmOffers::node_banned(const NodeId& node) {
   if (!blob_.may_offer()) return;
   have_peers_changed_ = true;
+  for (const NodeId& cleared : blame_.clear_doubts()) announcer_.repeat_to(cleared);
   for (const ChunkIndex chunk : arriving_.chunks()) {
     const Download* download = arriving_.download(chunk);
     if (download == nullptr || download->submitted) continue;
@@ -113,6 +127,8 @@ void SwarmOffers::tick(TimePoint now) {
   have_peers_changed_ = true;
   const Duration chunk_time = link_time(board_.own(), blob_.layout().chunk_bytes() / cell_bytes);
   demand_.mark_overdue(now, overdue_wait_min + 4 * chunk_time);
+  if (demand_.overdue().empty()) quiet_since_ = now;
+  if (now - quiet_since_ >= mute_after) peer_cells_.mute(demand_.overdue());
   bool lacks_proof = false;
   for (const ChunkIndex chunk : arriving_.chunks()) {
     const Download& download = *arriving_.download(chunk);

@@ -20,6 +20,7 @@ class SwarmOffers {
 
   // Messages.
   void on_need(TimePoint now, const NodeId& node, const NeedMessage& message);
+  void on_offer(TimePoint now, SessionId session, const NodeId& node, const OfferMessage& message);
   void on_have(const NodeId& node, std::span<const ChunkIndex> chunks);
   /// Returns false if the attestation belongs to a chunk that was requested whole.
   bool on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
@@ -63,6 +64,7 @@ class SwarmOffers {
   PiecePublisher publisher_;
   NeedAnnouncer announcer_;
   PieceReceiver receiver_;
+  TimePoint quiet_since_{};  ///< no offer has come since then, although cells were overdue
   bool have_peers_changed_ = false;
 };
 

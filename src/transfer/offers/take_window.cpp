@@ -32,7 +32,11 @@ std::uint8_t TakeWindow::load(Duration length) const {
 
 Duration TakeWindow::timeout() const { return take_timeout_min + 3 * mean_; }
 
-void TakeWindow::arrived(Duration delay) {
+// A late piece shows a stalled connection if others came meanwhile, and else too short a timeout.
+void TakeWindow::arrived(TimePoint now, TimePoint taken, bool is_late) {
+  if (is_late && in_time_at_ > taken) return;
+  if (!is_late) in_time_at_ = now;
+  const Duration delay = now - taken;
   delays_.at(count_++ % delays_.size()) = delay;
   shortest_ =
       *std::min_element(delays_.begin(), delays_.begin() + std::min(count_, delays_.size()));

@@ -25,8 +25,8 @@ class TakeWindow {
   [[nodiscard]] Tally::Share take(Duration length) {
     return open_.take(static_cast<std::uint64_t>(length.count()));
   }
-  /// @param delay  from the TAKE to the piece
-  void arrived(Duration delay);
+  /// @param taken  when its TAKE was sent
+  void arrived(TimePoint now, TimePoint taken, bool is_late);
   /// In ticks of Duration.
   [[nodiscard]] std::uint64_t open() const { return open_.count(); }
 
@@ -37,6 +37,7 @@ class TakeWindow {
   std::array<Duration, 32> delays_{};  ///< the latest
   std::size_t count_ = 0;
   Duration shortest_{}, mean_{};
+  TimePoint in_time_at_{};  ///< when the last piece came that was not late
 };
 
 }  // namespace waggle::transfer

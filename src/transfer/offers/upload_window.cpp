@@ -17,6 +17,7 @@ constexpr int burst_pieces = 3;
 /// Declined offers widen the window, at most to twice its size.
 constexpr double taken_share_min = 0.5;
 constexpr Duration offer_timeout_min = std::chrono::milliseconds(30);
+constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -46,6 +47,10 @@ void UploadWindow::answered(Duration length, std::optional<Duration> round_trip,
   taken_share_ += ((is_taken ? 1 : 0) - taken_share_) / 16;
 }
 
+void UploadWindow::lengthen_round_trip() {
+  round_trip_ = std::max(round_trip_, std::min(answer_timeout() / 2, guessed_round_trip_max));
+}
+
 void UploadWindow::queued(TimePoint now, SessionId session, std::uint32_t bytes, Duration length) {
   if (waiting_ == Duration()) moved_ = now;
   unsent_.push_back({session, bytes, length, now});
@@ -63,6 +68,8 @@ std::optional<UploadWindow::Piece> UploadWindow::sent(TimePoint now, SessionId s
   std::for_each(unsent_.begin(), std::next(piece), [this](Piece& each) { set_stuck(each); });
   const Piece left = *piece;
   unsent_.erase(piece);
+  // The pace must not leave a link idle that is faster than its stated rate.
+  if (unsent_.empty()) next_offer_at_ -= left.length / offers_per_piece;
   return left;
 }
 

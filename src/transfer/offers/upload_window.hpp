@@ -36,6 +36,8 @@ class UploadWindow {
   void offered(TimePoint now, Duration length);
   /// @param round_trip  empty if the offer has timed out, or went to a slower node
   void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
+  /// No offer has been answered in time, so the round trip may be longer than it seemed.
+  void lengthen_round_trip();
   void queued(TimePoint now, SessionId session, std::uint32_t bytes, Duration length);
   /// The session's oldest piece has left for its socket. Returns it, if there is one.
   std::optional<Piece> sent(TimePoint now, SessionId session);

@@ -44,8 +44,8 @@ struct SwarmFetch {
   bool is_streamed = false;            ///< no further request is to run beside it
   bool is_lead = false;                ///< see LongResponses
   std::optional<FetchId> continues{};  ///< see StartFetch
-  bool is_last_resort = false;         ///< it began although peers had promised its first chunk
-  bool is_hedge = false;  ///< it races slow holders, which are still asked for its chunks
+  bool is_last_resort = false;  ///< it began although its first chunk was left to a faster peer
+  bool is_hedge = false;        ///< it races slow holders, which are still asked for its chunks
 
   /// True while it occupies a connection.
   [[nodiscard]] bool is_open() const { return !canceled && !is_read; }

@@ -75,7 +75,7 @@ std::uint32_t OriginRequests::stream_end(std::uint32_t from) const {
 void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
                           const ResponsePlan& plan) {
   fetch.is_lead = plan.is_lead;
-  fetch.is_last_resort = fetch.end > 0 && sources_.is_expected_by_peers(ChunkIndex{fetch.first});
+  fetch.is_last_resort = fetch.end > 0 && sources_.is_ceded(ChunkIndex{fetch.first});
   fetch.continues = command.continues = plan.continues;
   fetch.is_hedge = sources_.are_holders_slow() &&
                    !(is_slicing_ && sources_.partial_wanters().has_slice_readers());

@@ -52,6 +52,8 @@ class ChunkSources {
   [[nodiscard]] bool is_expected_by_peers(ChunkIndex chunk) const {
     return cells_.covers(chunk) && !arriving_.failures().contains(chunk);
   }
+  /// True if some of the chunk is left to a faster peer.
+  [[nodiscard]] bool is_ceded(ChunkIndex chunk) const { return cells_.cedes(chunk); }
   /// The distinct bytes that peers have said they lack.
   [[nodiscard]] std::uint64_t wanted_bytes() const { return cells_.wanted().count() * cell_bytes; }
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;

@@ -11,14 +11,15 @@ namespace waggle::transfer {
 
 FailureDetector::FailureDetector(const BlobState& blob, const ReaderSet& readers,
                                  const CandidateSet& candidates, const PeerSet& peers,
-                                 const FetchTable& fetches, const HeldClaims& claims,
-                                 const UpstreamStatus& upstream, const ChunkAssembler& assembler,
-                                 const TransferProgress& progress, OriginLedger& origins,
-                                 const SwarmTuning::GiveUp& tuning)
+                                 const PeerCells& cells, const FetchTable& fetches,
+                                 const HeldClaims& claims, const UpstreamStatus& upstream,
+                                 const ChunkAssembler& assembler, const TransferProgress& progress,
+                                 OriginLedger& origins, const SwarmTuning::GiveUp& tuning)
     : blob_(blob),
       readers_(readers),
       candidates_(candidates),
       peers_(peers),
+      cells_(cells),
       fetches_(fetches),
       claims_(claims),
       upstream_(upstream),
@@ -73,7 +74,11 @@ bool FailureDetector::has_other_source() const {
   if (has_holder || candidates_.had_followers() || candidates_.is_following() ||
       fetches_.is_fetching())
     return true;
-  if (is_claimed_elsewhere()) return true;
+  const auto may_come = [this](const auto& entry) {
+    const auto chunk = readers_.next_chunk(entry.second);
+    return chunk && cells_.may_come(*chunk);
+  };
+  if (is_claimed_elsewhere() || std::ranges::any_of(readers_.all(), may_come)) return true;
   if (!readers_.are_sparse() || !blob_.is_file_open()) return do_peers_offer();
   // Other readers of ranges have chunks too, but seldom the same ones.
   return !assembler_.downloads().empty() ||

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/offers/peer_cells.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_ledger.hpp"
@@ -22,10 +23,10 @@ namespace waggle::transfer {
 class FailureDetector {
  public:
   FailureDetector(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                  const PeerSet& peers, const FetchTable& fetches, const HeldClaims& claims,
-                  const UpstreamStatus& upstream, const ChunkAssembler& assembler,
-                  const TransferProgress& progress, OriginLedger& origins,
-                  const SwarmTuning::GiveUp& tuning);
+                  const PeerSet& peers, const PeerCells& cells, const FetchTable& fetches,
+                  const HeldClaims& claims, const UpstreamStatus& upstream,
+                  const ChunkAssembler& assembler, const TransferProgress& progress,
+                  OriginLedger& origins, const SwarmTuning::GiveUp& tuning);
 
   /// The error with which the swarm fails for lack of progress, if it does; due at every tick. Also
   /// tells other swarms when the origin seems to be down.
@@ -53,6 +54,7 @@ class FailureDetector {
   const ReaderSet& readers_;
   const CandidateSet& candidates_;
   const PeerSet& peers_;
+  const PeerCells& cells_;
   const FetchTable& fetches_;
   const HeldClaims& claims_;
   const UpstreamStatus& upstream_;

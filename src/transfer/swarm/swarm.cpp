@@ -205,7 +205,7 @@ bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
                           const SessionMessage& message) {
   SwarmOffers& offers = relay_.offers;
   if (const auto* offer = std::get_if<OfferMessage>(&message)) {
-    offers.receiver().on_offer(now, session, node, *offer);
+    offers.on_offer(now, session, node, *offer);
   } else if (const auto* withdraw = std::get_if<WithdrawMessage>(&message)) {
     offers.receiver().give_up(session, withdraw->piece);
   } else if (const auto* need = std::get_if<NeedMessage>(&message)) {

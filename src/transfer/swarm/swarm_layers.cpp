@@ -133,8 +133,8 @@ ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLay
              origin.publisher, pull.haves, supervisor, relay.offers, proofs, context.out),
       fetch_handler(state.blob, state.work, state.fetches, state.upstream, state.held,
                     state.progress, origin.requests, origin.probe, lifecycle, intake),
-      failures(state.blob, state.readers, state.candidates, state.peers, state.fetches, state.held,
-               state.upstream, state.assembler, state.progress, context.origins,
-               context.node.tuning().give_up) {}
+      failures(state.blob, state.readers, state.candidates, state.peers, state.peer_cells,
+               state.fetches, state.held, state.upstream, state.assembler, state.progress,
+               context.origins, context.node.tuning().give_up) {}
 
 }  // namespace waggle::transfer
