@@ -1,6 +1,7 @@
 // Jobs that each need one rule of the scheduler (docs/design/scheduler.md). Times are simulated.
 #include "sim/jobs/job_bounds.hpp"
 #include "sim/jobs/job_run.hpp"
+#include "sim/simulator.hpp"
 
 #include <doctest/doctest.h>
 
@@ -50,7 +51,7 @@ sim::JobResult check_job(const sim::JobPlan& plan, double factor) {
     FAIL_CHECK(violation.kind << ": " << violation.detail);
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const sim::JobNode& node = plan.nodes[i];
-    if (node.is_holder || node.rate < plan.healthy_rate) continue;
+    if (node.is_holder || !node.is_sound() || node.rate < plan.healthy_rate) continue;
     CHECK(to_seconds(result.nodes[i].time.value_or(1h)) <=
           factor * to_seconds(sim::time_bound(plan, node)));
   }
@@ -100,6 +101,30 @@ TEST_SUITE("scenario/offers") {
     const auto result =
         check_job(offers_job({holder, whole_reader(1), whole_reader(0, 500ms)}), 1.2);
     CHECK(result.crossing_bytes <= job_bytes * 11 / 10);
+  }
+
+  TEST_CASE("a frozen holder does not keep its only taker from the origin") {
+    const sim::JobNode holder{.rate = link_rate, .is_holder = true, .freezes_at = 100ms};
+    check_job(offers_job({holder, range_reader(0ms)}), 4);
+  }
+
+  TEST_CASE("a stated rate that is too low does not limit the links") {
+    auto plan = offers_job({whole_reader(), whole_reader(), whole_reader()});
+    for (sim::JobNode& node : plan.nodes) node.stated_rate = link_rate / 10;
+    check_job(plan, 1.5);
+  }
+
+  TEST_CASE("beside nodes that crash, freeze or lie, every read ends with its bytes") {
+    for (const std::uint64_t seed : sim::seeds(30)) {
+      auto plan = sim::JobPlan::draw(seed, {.nodes_max = 8, .mib = 16, .is_wide = true});
+      plan.uses_offers = true;
+      plan.draw_faults();
+      for (const auto& violation : sim::violations_of(plan, sim::run_job(plan))) {
+        FAIL_CHECK(violation.kind << ": " << violation.detail
+                                  << "\nreplay: build-quick/tests/sim/sim_jobs " << seed
+                                  << " --wide --nodes-max=8 --mib=16 --offers --faults");
+      }
+    }
   }
 
   TEST_CASE("a reader of a slice does not wait for a long request to get there") {

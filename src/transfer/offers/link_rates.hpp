@@ -46,7 +46,7 @@ namespace waggle::transfer {
 
 /// The largest piece that a session carries.
 [[nodiscard]] inline std::uint32_t frame_cells_max(bool is_wide) {
-  return is_wide ? piece_cells_max : limits::block_bytes / cell_bytes;
+  return is_wide ? piece_cells_max : block_cells;
 }
 
 /// The piece that begins at `first`: the cells in a row up to the next multiple of its size.

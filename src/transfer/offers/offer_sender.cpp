@@ -214,7 +214,12 @@ bool OfferSender::offer_one(TimePoint now) {
     auto& entry = *blobs_.find(*tag);
     const auto own = entry.second.supply.choose(now, ready_at_);
     tag = own ? std::next(tag) : awake_.erase(tag);
-    if (own && (best == nullptr || own->goes_before(choice))) {
+    if (!own) continue;
+    // Overdue blobs take turns, or a large one could wait until its reader gives up.
+    const bool are_overdue = best != nullptr && own->rank == choice.rank &&
+                             own->rank.urgency == Supply::Urgency::overdue;
+    if (best == nullptr || (are_overdue ? entry.second.offered_at < best->second.offered_at
+                                        : own->goes_before(choice))) {
       best = &entry;
       choice = *own;
     }
@@ -223,6 +228,7 @@ bool OfferSender::offer_one(TimePoint now) {
   Supply::Offer offer = best->second.supply.offer(choice);
   offer.message.tag = best->first;
   offer.message.serial = ++serial_;
+  best->second.offered_at = now;
   const CellRun piece = offer.message.rarest.front().cells;
   const Duration length = link_time(board_.own(), piece.size());
   piece_time_ = std::max(length, piece_time_ - piece_time_ / 8);

@@ -70,6 +70,7 @@ class OfferSender {
     BlobLayout layout;
     PieceStore* store = nullptr;  ///< null: it is in the cache
     Supply supply{};
+    TimePoint offered_at{};
     bool is_used = true;  ///< since the last sweep
   };
   struct OpenOffer {

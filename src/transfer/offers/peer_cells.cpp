@@ -73,6 +73,13 @@ void PeerCells::set_origin(bool may_change_fetcher, std::optional<double> rate) 
   if (std::exchange(may_change_fetcher_, may_change_fetcher) != may_change_fetcher) refresh();
 }
 
+bool PeerCells::may_come(ChunkIndex chunk) const {
+  return blob_.may_offer() && std::ranges::any_of(by_peer_, [&](const auto& entry) {
+           const CellRun cells = cells_of(blob_.layout(), chunk);
+           return entry.second.expected.overlaps(cells) || entry.second.wanted.overlaps(cells);
+         });
+}
+
 bool PeerCells::is_too_slow(const NodeId& node) const {
   if (!blob_.uses_offers() || !may_change_fetcher_) return false;
   const NodeStatus& peer = board_.of(node);

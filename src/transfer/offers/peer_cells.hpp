@@ -53,9 +53,8 @@ class PeerCells {
     return !ceded_.empty() && ceded_.overlaps(cells_of(blob_.layout(), chunk));
   }
   /// True if a peer has the chunk, is getting it, or could fetch it and wants it.
-  [[nodiscard]] bool may_come(ChunkIndex chunk) const {
-    return blob_.may_offer() && (covered_ | wanted_).overlaps(cells_of(blob_.layout(), chunk));
-  }
+  /// Slow and mute peers count too.
+  [[nodiscard]] bool may_come(ChunkIndex chunk) const;
   [[nodiscard]] bool is_mute(const NodeId& node) const { return mute_.contains(node); }
   /// True if the peer would hold up a reader of this node for much longer than the origin.
   [[nodiscard]] bool is_too_slow(const NodeId& node) const;

@@ -42,6 +42,20 @@ void PieceBlame::chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> block
   claims_.erase(chunk);
 }
 
+// Among doubted nodes only verified chunks move, so the source would have to supply each of them.
+std::set<NodeId> PieceBlame::acquit_senders(ChunkIndex chunk) {
+  std::set<NodeId> acquitted;
+  const std::vector<Piece>* pieces = doubted_.empty() ? nullptr : find_in(senders_, chunk);
+  if (pieces == nullptr) return acquitted;
+  CellSet sent;
+  for (const Piece& piece : *pieces) sent.add(piece.cells);
+  if (!sent.contains(cells_of(blob_.layout(), chunk))) return acquitted;
+  for (const Piece& piece : *pieces) {
+    if (!piece.cells.empty() && doubted_.erase(piece.sender) > 0) acquitted.insert(piece.sender);
+  }
+  return acquitted;
+}
+
 void PieceBlame::punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec) {
   blame_.set_aside(now, sender);
   const std::optional<Claim>* claim = find_in(failed.claims, sender);
@@ -51,8 +65,7 @@ void PieceBlame::punish(TimePoint now, const NodeId& sender, const Case& failed,
 
 std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
                                           std::span<const ChunkHash> truth, const Crec* crec) {
-  constexpr Cell block_cells = block_bytes / cell_bytes;
-  std::set<NodeId> changed;
+  std::set<NodeId> changed = acquit_senders(chunk);
   forget(chunk);
   for (const Case& failed : cases_) {
     if (failed.chunk != chunk || failed.blocks.size() != truth.size()) continue;

@@ -16,8 +16,8 @@
 namespace waggle::transfer {
 
 /// A peer may pass wrong bytes on in good faith. So the sender of a wrong block is only *doubted*:
-/// from then on it is asked for verified chunks alone. If such a piece is wrong too, the sender is
-/// set aside. It is banned if it has also named the true attestation, which it cannot have checked.
+/// it is asked for verified chunks alone, until one of its pieces proves right. If such a piece is
+/// wrong, the sender is set aside. It is banned if it has also named the true attestation.
 class PieceBlame {
  public:
   PieceBlame(const BlobState& blob, BlameLedger& blame, PeerBans& bans)
@@ -68,6 +68,8 @@ class PieceBlame {
     Claims claims;
   };
 
+  /// Ends the doubt in the senders of a chunk that has passed. Returns those that were doubted.
+  std::set<NodeId> acquit_senders(ChunkIndex chunk);
   /// The sender alone has sent a wrong block, as verified.
   void punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec);
 

@@ -106,6 +106,12 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   if (cells.empty()) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
+  // Hashes cover whole blocks, so a wrong one is only traced if it has a single sender.
+  if (announcer_.verified_only(node).overlaps(piece.cells) && piece.cells.size() < block_cells) {
+    const CellSet block =
+        cells & CellSet({piece.cells.first / block_cells * block_cells, cells_max});
+    piece.cells = piece_at(block, *block.first_from(), block_cells);
+  }
   answer.is_full = !make_room(now, piece.cells);
   if (answer.is_full) return out_.send(session, std::move(answer));
   answer.piece = piece.cells;

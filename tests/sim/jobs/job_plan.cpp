@@ -230,6 +230,16 @@ void JobPlan::draw_stops() {
   }
 }
 
+void JobPlan::draw_faults() {
+  Prng prng(mix_seed(seed ^ 0x6661756c74U));
+  const double seconds = static_cast<double>(blob_bytes) / healthy_rate;
+  for (const std::size_t i : some_nodes(prng, *this, 1 + prng.below(2))) {
+    const auto fault =
+        one_of(prng, {&JobNode::crashes_at, &JobNode::freezes_at, &JobNode::corrupts_at});
+    nodes[i].*fault = from_seconds(seconds * prng.unit() * prng.unit());
+  }
+}
+
 SwarmWorldConfig JobPlan::world_config() const {
   SwarmWorldConfig config{.node_count = nodes.size() + idle_count,
                           .seed = seed,

@@ -54,6 +54,12 @@ struct JobNode {
   bool is_corrupt = false;                     ///< all that it sends is wrong
   std::optional<double> upload_rate{};         ///< if it differs from `rate`
   std::vector<JobStop> stops{};
+  std::optional<Duration> freezes_at{}, corrupts_at{};
+
+  /// False if its own reads need not end.
+  [[nodiscard]] bool is_sound() const {
+    return !crashes_at && !freezes_at && !corrupts_at && !is_corrupt;
+  }
 
   [[nodiscard]] PortRates port_rates() const { return {upload_rate.value_or(rate), rate}; }
 
@@ -109,6 +115,9 @@ struct JobPlan {
   void cut_at(const std::vector<std::uint64_t>& ends, std::size_t at_once);
   /// Stops the readers at random moments. The bounds on bytes do not hold for such a job.
   void draw_stops();
+  /// One or two nodes crash, freeze or send wrong bytes. The bounds on bytes do not hold then
+  /// either.
+  void draw_faults();
   [[nodiscard]] SwarmWorldConfig world_config() const;
   /// One line, without a line break.
   [[nodiscard]] std::string describe() const;

@@ -97,6 +97,10 @@ class JobRun {
         world_.hold(index, blob_of(file));
     }
     if (node.crashes_at) world_.crash(index, job_begin + *node.crashes_at);
+    if (node.freezes_at)
+      world_.at(job_begin + *node.freezes_at, [this, index] { world_.stop(index); });
+    if (node.corrupts_at)
+      world_.at(job_begin + *node.corrupts_at, [this, index] { world_.corrupt(index); });
     for (const JobStop& stop : node.stops) world_.hang_up(index, job_begin + stop.at, stop.closes);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
       request_next(index, job_begin + node.start);
@@ -158,25 +162,28 @@ JobResult run_job(const JobPlan& plan, bool traces) { return JobRun(plan, traces
 
 std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& result) {
   std::vector<JobViolation> found;
-  if (!result.leak.empty()) found.push_back({"leak", result.leak});
-  const bool has_stops =
-      std::ranges::any_of(plan.nodes, [](const JobNode& node) { return !node.stops.empty(); });
+  // The sessions of a frozen node stay open here, because this world has no gossip.
+  const bool has_frozen = std::ranges::any_of(
+      plan.nodes, [](const JobNode& node) { return node.freezes_at.has_value(); });
+  if (!result.leak.empty() && !has_frozen) found.push_back({"leak", result.leak});
+  const bool is_disturbed = std::ranges::any_of(
+      plan.nodes, [](const JobNode& node) { return !node.stops.empty() || !node.is_sound(); });
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const JobNode& node = plan.nodes[i];
     const JobNodeResult& got = result.nodes[i];
-    if (!node.is_holder && !got.time) {
+    if (!node.is_holder && !got.time && node.is_sound()) {
       found.push_back({fmt::format("unfinished {}", name_of(node.pattern)),
                        fmt::format("n{} read {:.2f} of {:.2f} MiB", i, in_mib(got.read_bytes),
                                    in_mib(node.read_bytes()))});
     }
-    if (!has_stops && got.traffic.received() > received_bytes_max(node).value_or(UINT64_MAX)) {
+    if (!is_disturbed && got.traffic.received() > received_bytes_max(node).value_or(UINT64_MAX)) {
       found.push_back({fmt::format("received {}{}", name_of(node.pattern),
                                    got.asked_for_all ? " (not sparse)" : ""),
                        fmt::format("n{} got {:.2f} for {:.2f} MiB", i,
                                    in_mib(got.traffic.received()), in_mib(node.read_bytes()))});
     }
   }
-  if (!has_stops && result.origin_bytes > origin_bytes_max(plan)) {
+  if (!is_disturbed && result.origin_bytes > origin_bytes_max(plan)) {
     found.push_back(
         {"origin", fmt::format("{:.2f} copies", quotient(result.origin_bytes, plan.blob_bytes))});
   }

@@ -21,6 +21,7 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --trace        each read, message and origin request
   --quiet        only the summary
   --stops        the readers are stopped at random moments, and ask again
+  --faults       one or two nodes crash, freeze or send wrong bytes
   --offers       the nodes offer and take pieces, instead of relaying stripes
   --wide         also draws stalls, up to 256 nodes, idle members, layers and segments
   --nodes-max=N  draws up to N nodes instead of 16
@@ -41,7 +42,7 @@ constexpr Duration first_byte = std::chrono::seconds(8);
 
 struct Options {
   std::uint64_t first = 1, last = 0;
-  bool table = false, trace = false, quiet = false, stops = false, offers = false;
+  bool table = false, trace = false, quiet = false, stops = false, faults = false, offers = false;
   JobChoices choices;
 };
 
@@ -82,6 +83,7 @@ bool parse_argument(std::string_view text, Options& options) {
   if (text == "--table") return options.table = true;
   if (text == "--trace") return options.trace = true;
   if (text == "--stops") return options.stops = true;
+  if (text == "--faults") return options.faults = true;
   if (text == "--offers") return options.offers = true;
   if (text == "--wide") return options.choices.is_wide = true;
   if (text == "--quiet") return options.quiet = true;
@@ -209,6 +211,7 @@ int main(int count, char** arguments) {
     JobPlan plan = JobPlan::draw(seed, options.choices);
     plan.uses_offers = options.offers;
     if (options.stops) plan.draw_stops();
+    if (options.faults) plan.draw_faults();
     if (!options.quiet) fmt::print("{}\n", plan.describe());
     const JobResult result = run_job(plan, options.trace);
     summary.add(plan, result);

@@ -125,6 +125,8 @@ class SwarmWorld {
   void corrupt(NodeIndex node) { corrupt_.insert(node); }
   /// kill -STOP: its sessions stay open.
   void stop(NodeIndex node) { links_.stop(node); }
+  /// For faults that begin later.
+  void at(TimePoint time, std::function<void()> action) { events_.at(time, std::move(action)); }
   void set_rates(NodeIndex node, const PortRates& rates) { links_.set_rates(node, rates); }
 
   /// Sees each output of each core. `peer` is the node that it is addressed to, if any.
