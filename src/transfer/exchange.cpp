@@ -659,8 +659,9 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   sessions.relay_sent(now, *found, length);
   impl_->context.waves.sent(now, found->peer, length);
   if (OfferSender& offers = impl_->context.offers; offers.piece_sent(now, session)) {
-    if (const auto rate = offers.take_uplink_rate())
+    if (const auto rate = offers.watch().take_rate())
       impl_->context.waves.uplink_collapsed(now, *rate);
+    if (offers.watch().take_doubt()) impl_->context.waves.doubt_rate(now);
     return offers.settle(now);
   }
   if (session != group_session || !was_full || !found->has_relay_room()) return;

@@ -32,6 +32,7 @@ bool Demand::update(TimePoint now, bool is_active) {
     if (!fetch.canceled && !fetch.is_hedge && !is_stalled && fetch.next < fetch.end)
       fetching.add(cells_of(layout, fetch.next, fetch.end));
   }
+  if (!hedged_.empty()) fetching = fetching - hedged_;
   const std::tuple basis(readers_.version(), is_active, readers_.are_sparse());
   if (basis_ == basis && fetching == fetching_) return std::exchange(has_news_, false);
   if (std::exchange(basis_, basis) != basis) {
@@ -48,13 +49,14 @@ bool Demand::update(TimePoint now, bool is_active) {
   return std::exchange(has_news_, false) || before != need_;
 }
 
-void Demand::mark_overdue(TimePoint now, Duration patience) {
+void Demand::mark_overdue(TimePoint now, Duration patience, const CellSet& at_peers) {
   CellSet overdue;
   for (const auto& [id, reader] : readers_.all()) {
     const auto chunk = readers_.next_chunk(reader);
     if (chunk && !reader.is_ahead && now - reader.verified_since >= patience)
       overdue.add(cells_of(blob_.layout(), *chunk));
   }
+  hedged_ = overdue & at_peers;
   has_news_ = has_news_ || (overdue - overdue_).first_in(need_);
   overdue_ = (overdue_ | overdue) & need_;
 }
@@ -72,7 +74,7 @@ void Demand::lose(CellRun run) {
 }
 
 void Demand::reset() {
-  wanted_ = secured_ = fetching_ = need_ = overdue_ = failed_ = {};
+  wanted_ = secured_ = fetching_ = need_ = overdue_ = failed_ = hedged_ = {};
   basis_.reset();
   has_news_ = true;
 }

@@ -23,7 +23,8 @@ class Demand {
   /// @param is_active  false: nothing is wanted
   bool update(TimePoint now, bool is_active);
   /// Marks the next chunks of readers that have waited for `patience` as overdue.
-  void mark_overdue(TimePoint now, Duration patience);
+  /// @param at_peers  overdue cells among these are needed even while they are being fetched
+  void mark_overdue(TimePoint now, Duration patience, const CellSet& at_peers);
   /// The cells are here, or taken from a peer.
   void secure(CellRun run);
   /// They are not.
@@ -50,6 +51,7 @@ class Demand {
   const ArrivingChunks& arriving_;
 
   CellSet wanted_, secured_, fetching_, need_, overdue_, failed_;
+  CellSet hedged_;  ///< their fetch is not counted on
   /// What wanted_ was computed from: the readers' version, and whether they were active and sparse.
   std::optional<std::tuple<std::uint64_t, bool, bool>> basis_;
   bool has_news_ = false;

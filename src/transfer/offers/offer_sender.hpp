@@ -51,8 +51,7 @@ class OfferSender {
   void session_closed(SessionId session);
   /// Returns false if no piece was waiting for the session.
   bool piece_sent(TimePoint now, SessionId session);
-  /// See UplinkWatch::take_rate.
-  [[nodiscard]] std::optional<double> take_uplink_rate() { return watch_.take_rate(); }
+  [[nodiscard]] UplinkWatch& watch() { return watch_; }
   /// Rates or zones may have changed.
   void members_changed();
 

@@ -15,6 +15,8 @@ constexpr Duration refresh_pause_per_peer = std::chrono::microseconds(500);
 /// Faster peers find out one after the other that they have no credential, and nobody fetches
 /// meanwhile. After so many, this node fetches itself.
 constexpr std::size_t refusals_max = 5;
+/// A frozen peer keeps its session for a long time, and must not keep a node from the origin.
+constexpr Duration mute_after = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -37,16 +39,33 @@ void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& messag
 
 void PeerCells::add(const NodeId& node, CellRun run) {
   by_peer_[node].expected.add(run);
+  if (!is_too_slow(node)) stored_.add(run);
   count(node, {.expected = CellSet(run)});
 }
 
-void PeerCells::mute(const CellSet& overdue) {
+void PeerCells::mute(TimePoint now, const CellSet& missed) {
+  if (missed.empty()) return;
+  const std::size_t before = mute_.size();
   for (const auto& [node, peer] : peers_.all()) {
     const Entry* entry = find_in(by_peer_, node);
-    if (peer.all || (entry != nullptr && (entry->expected | entry->importing).first_in(overdue)))
+    const bool has_promised = peer.all || (entry != nullptr && (entry->expected.first_in(missed) ||
+                                                                entry->importing.first_in(missed)));
+    if (has_promised && now - heard_.try_emplace(node, peer.since).first->second >= mute_after)
       mute_.insert(node);
   }
-  refresh();
+  if (mute_.size() > before) refresh();
+}
+
+void PeerCells::note_overdue(TimePoint now, const CellSet& overdue) {
+  overdue_ = overdue_ | overdue;
+  if (now - period_began_ < mute_after / 2) return;
+  period_began_ = now;
+  mute(now, std::exchange(overdue_before_, std::exchange(overdue_, {})));
+}
+
+void PeerCells::heard(TimePoint now, const NodeId& node) {
+  heard_[node] = now;
+  if (mute_.erase(node) > 0) refresh();
 }
 
 void PeerCells::handle_timeout(TimePoint now) {
@@ -61,6 +80,7 @@ void PeerCells::refresh() {
     return peer == nullptr || peer->all;
   });
   std::erase_if(mute_, [&](const NodeId& node) { return peers_.find(node) == nullptr; });
+  std::erase_if(heard_, [&](const auto& entry) { return peers_.find(entry.first) == nullptr; });
   refresh_at_.reset();
   const CellSet before = std::exchange(covered_, {});
   near_ = far_ = wanted_ = ceded_ = {};

@@ -21,11 +21,11 @@ class PeerCells {
 
   void set(TimePoint now, const NodeId& node, const NeedMessage& message);
   void add(const NodeId& node, CellRun run);
-  /// The peers that should have offered these cells are not counted on until they speak again.
-  void mute(const CellSet& overdue);
-  void unmute(const NodeId& node) {
-    if (mute_.erase(node) > 0) refresh();
-  }
+  /// Silent peers that should have offered these cells are not counted on until they speak again.
+  void mute(TimePoint now, const CellSet& missed);
+  /// The same for cells that were overdue, once the peers have had time to offer them.
+  void note_overdue(TimePoint now, const CellSet& overdue);
+  void heard(TimePoint now, const NodeId& node);
   /// Due after peers or their rates have changed.
   void refresh();
   /// Forgets what peers have taken back.
@@ -39,6 +39,8 @@ class PeerCells {
   [[nodiscard]] const CellSet& near() const { return near_; }
   /// Of the peers in other zones.
   [[nodiscard]] const CellSet& far() const { return far_; }
+  /// The chunks that peers have reported as verified.
+  [[nodiscard]] const CellSet& stored() const { return stored_; }
   /// What peers would fetch if nobody else did.
   [[nodiscard]] const CellSet& wanted() const { return wanted_; }
   /// The part of that which this node leaves to faster peers.
@@ -75,8 +77,11 @@ class PeerCells {
   PendingWork& work_;
 
   std::map<NodeId, Entry> by_peer_;
+  std::map<NodeId, TimePoint> heard_;
   std::set<NodeId> mute_;
-  CellSet near_, far_, wanted_, ceded_, covered_;
+  CellSet near_, far_, wanted_, ceded_, covered_, stored_;
+  CellSet overdue_, overdue_before_;  ///< since period_began_, and in the period before
+  TimePoint period_began_{};
   TimePoint refreshed_{};
   std::optional<TimePoint> refresh_at_;
   std::optional<double> origin_rate_;

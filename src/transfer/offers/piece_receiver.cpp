@@ -100,14 +100,15 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   const SwarmPeer* peer = peers_.on_session(session, node);
   if (peer != nullptr) answer.need = announcer_.need_from(now, *peer);
   CellSet cells = answer.need & message.cells;
+  if (cells.empty()) return out_.send(session, std::move(answer));
   // The offer may be older than the NEED that asked for verified cells.
-  if (!cells.empty() && !peer->all)
-    cells = cells - (announcer_.verified_only(node) - message.verified);
+  const CellSet verified_only = announcer_.verified_only(node);
+  if (!peer->all) cells = cells - (verified_only - message.verified);
   if (cells.empty()) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
   // Hashes cover whole blocks, so a wrong one is only traced if it has a single sender.
-  if (announcer_.verified_only(node).overlaps(piece.cells) && piece.cells.size() < block_cells) {
+  if (verified_only.overlaps(piece.cells) && piece.cells.size() < block_cells) {
     const CellSet block =
         cells & CellSet({piece.cells.first / block_cells * block_cells, cells_max});
     piece.cells = piece_at(block, *block.first_from(), block_cells);
@@ -150,7 +151,7 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
   }
   const Take take = std::move(*found);
   takes_.erase(found);
-  window_.arrived(now, take.sent, take.is_late);
+  window_.arrived(now, take.sent, link_time(candidates_.board().own(), take.piece.cells.size()), take.is_late);
   bool owes_more = false;
   for (Take& other : takes_) {
     if (other.session != session) continue;

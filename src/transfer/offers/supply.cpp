@@ -14,6 +14,8 @@ namespace {
 constexpr unsigned slow_taker_penalty = 2;
 /// The same for a cell that another zone has already, and can pass on.
 constexpr unsigned exported_penalty = 3;
+/// Zones that want the same cells are offered random ones among so many, and then exchange them.
+constexpr std::uint64_t export_spread_pieces = 128;
 /// The best of so many takers is nearly as good as the best of all.
 constexpr std::size_t compared_takers = 8;
 
@@ -150,16 +152,15 @@ std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& n
   if (taker.has_overdue && (need & taker.overdue).first_in(cells())) return Rank{Urgency::overdue};
   const TakerLink& link = *taker.link;
   const bool is_awaited = *first < taker.awaited_end;
-  const Cell end = is_awaited ? taker.awaited_end : cells_max;
+  // A taker that lags awaits only common cells, but must not lose each turn for that.
+  const bool passes_on = !link.is_far && !link.is_slower;
+  const Cell end = is_awaited && !passes_on ? taker.awaited_end : cells_max;
   Rank rank{is_awaited ? Urgency::awaited : Urgency::later,
             link.is_far ? far_step(need, end) : near_step(need, end)};
   // Only this node can start a cell on its way, so that does not wait until a reader gets there.
-  // And a taker that lags awaits only common cells, but must not lose each turn for that.
-  if (!link.is_far && !link.is_slower) {
-    const unsigned rarest = near_step(need, cells_max);
-    if (is_awaited || rarest <= first_copy)
-      rank = std::min(rank, Rank{Urgency::awaited, std::max(rarest, first_copy + 1)});
-  }
+  // It goes after the first copies that are awaited, and before all second ones.
+  if (passes_on && rank.step <= first_copy && !has_any(need, at_most_.front(), taker.awaited_end))
+    rank = {Urgency::awaited, first_copy, 1};
   if (link.is_slower) rank.step += slow_taker_penalty;
   if (rank.step > first_copy) rank.load = link.load;
   if (taker.is_prefetch) rank.urgency = Urgency::prefetch;
@@ -197,6 +198,19 @@ std::optional<Supply::Choice> Supply::choose(TimePoint now, TimePoint& ready_at)
   return best;
 }
 
+// A zone's nodes do not know what the others export. In order, they would all send the same cell.
+Cell Supply::export_start(const Taker& taker, const CellSet& cells) const {
+  const Cell first = *cells.first_from();
+  const bool is_contested = std::ranges::any_of(takers_, [&](const Taker& other) {
+    return &other != &taker && other.link->is_far && !other.link->is_slower &&
+           other.need.contains(first);
+  });
+  if (!is_contested) return first;
+  const std::uint64_t count = std::min(cells.count(), export_spread_pieces * taker.piece_cells);
+  const std::uint64_t draw = mix_seed(mix_seed(to_value(taker.session)) + taker.need_count);
+  return cells.after(draw % count) / taker.piece_cells * taker.piece_cells;
+}
+
 std::vector<OfferedPiece> Supply::rarest_of(const Taker& taker, CellSet cells) const {
   std::vector<OfferedPiece> rarest;
   const auto list = [&](const CellSet& among, Generation generation) {
@@ -208,7 +222,10 @@ std::vector<OfferedPiece> Supply::rarest_of(const Taker& taker, CellSet cells) c
     }
   };
   if (taker.link->is_far) {
-    list(at_most_.back() - exported_, 0);
+    const CellSet unexported = cells - exported_;
+    const CellSet best = unexported.empty() ? cells : unexported;
+    list(best & CellSet({export_start(taker, best), cells_max}), 0);
+    list(unexported, 0);
     list(at_most_.back(), 0);
     return rarest;
   }

@@ -10,8 +10,7 @@ namespace waggle::transfer {
 namespace {
 
 constexpr Duration overdue_wait_min = std::chrono::milliseconds(600);
-/// A frozen peer keeps its session for a long time, and must not keep a node from the origin.
-constexpr Duration mute_after = std::chrono::seconds(1);
+constexpr Duration overdue_wait_max = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -19,6 +18,7 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
     : blob_(state.blob),
       peers_(state.peers),
       board_(context.board),
+      window_(context.takes),
       upstream_(state.upstream),
       peer_cells_(state.peer_cells),
       arriving_(state.arriving),
@@ -35,13 +35,14 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
                 verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
 
 void SwarmOffers::on_need(TimePoint now, const NodeId& node, const NeedMessage& message) {
-  if (peers_.find(node) != nullptr) peer_cells_.set(now, node, message);
+  if (peers_.find(node) == nullptr) return;
+  peer_cells_.heard(now, node);
+  peer_cells_.set(now, node, message);
 }
 
 void SwarmOffers::on_offer(TimePoint now, SessionId session, const NodeId& node,
                            const OfferMessage& message) {
-  quiet_since_ = now;
-  peer_cells_.unmute(node);
+  peer_cells_.heard(now, node);
   receiver_.on_offer(now, session, node, message);
 }
 
@@ -60,11 +61,15 @@ bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
   if (download->submitted || peers_.find(node) == nullptr) return true;
   blame_.record_attestation(node, message, !download->crec);
   if (download->crec || verifier_.offer_crec(now, node, relay_source, message)) return true;
-  // Its signer is banned. Whole requests find a peer with another proof, or else the origin.
-  arriving_.count_failure(message.chunk, false);
-  receiver_.discard(message.chunk);
-  out_.emit(DropBuffer{blob_.id(), message.chunk, relay_source});
+  // Its signer is banned.
+  reject(message.chunk, false);
   return true;
+}
+
+void SwarmOffers::reject(ChunkIndex chunk, bool may_take_again) {
+  arriving_.count_failure(chunk, may_take_again);
+  receiver_.discard(chunk);
+  out_.emit(DropBuffer{blob_.id(), chunk, relay_source});
 }
 
 void SwarmOffers::peer_ready(const NodeId& node) {
@@ -107,9 +112,7 @@ void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download downloa
     have_peers_changed_ = true;
   }
   blame_.chunk_failed(chunk, blocks);
-  arriving_.count_failure(chunk, !arriving_.failures().contains(chunk));
-  receiver_.discard(chunk);
-  out_.emit(DropBuffer{blob_.id(), chunk, relay_source});
+  reject(chunk, !arriving_.failures().contains(chunk));
 }
 
 void SwarmOffers::reset() {
@@ -122,25 +125,38 @@ void SwarmOffers::reset() {
   have_peers_changed_ = true;
 }
 
+// While the link is full, a reader only waits behind this node's other readers. Overdue cells would
+// then come no sooner, but each node would import them itself.
+Duration SwarmOffers::patience(TimePoint now) const {
+  const Duration chunk_time = link_time(board_.own(), blob_.layout().chunk_bytes() / cell_bytes);
+  const Duration least = overdue_wait_min + 4 * chunk_time;
+  const double idle_share = std::max(1 - window_.busy_share(now), 0.01);
+  return std::max(least, std::min(from_seconds(to_seconds(least) / idle_share), overdue_wait_max));
+}
+
 void SwarmOffers::tick(TimePoint now) {
   if (!blob_.may_offer()) return;
   have_peers_changed_ = true;
-  const Duration chunk_time = link_time(board_.own(), blob_.layout().chunk_bytes() / cell_bytes);
-  demand_.mark_overdue(now, overdue_wait_min + 4 * chunk_time);
-  if (demand_.overdue().empty()) quiet_since_ = now;
-  if (now - quiet_since_ >= mute_after) peer_cells_.mute(demand_.overdue());
+  demand_.mark_overdue(now, patience(now), peer_cells_.stored());
+  peer_cells_.note_overdue(now, demand_.overdue());
+  review_arriving(now);
+}
+
+void SwarmOffers::review_arriving(TimePoint now) {
   bool lacks_proof = false;
   for (const ChunkIndex chunk : arriving_.chunks()) {
     const Download& download = *arriving_.download(chunk);
     if (download.submitted || receiver_.awaits(chunk)) continue;
-    const bool is_complete = download.state == Download::State::verifying;
     const bool is_stale = !arriving_.is_flowing(now, chunk, std::chrono::seconds(1));
-    lacks_proof = lacks_proof || is_complete;
+    if (download.state == Download::State::verifying) {
+      lacks_proof = true;
+      if (is_stale && !list_.is_awaited(now)) reject(chunk, false);
+      continue;
+    }
     const bool is_wanted = demand_.wanted().overlaps(cells_of(blob_.layout(), chunk));
     // A slow node may take long for the rest of a chunk, and should not receive its start twice.
-    const bool is_in_the_way = is_complete || !arriving_.has_ample_room();
-    if ((is_in_the_way && arriving_.is_silent(now, chunk)) || (is_stale && !is_wanted))
-      receiver_.discard(chunk);
+    const bool is_in_the_way = !arriving_.has_ample_room() && arriving_.is_silent(now, chunk);
+    if (is_in_the_way || (is_stale && !is_wanted)) receiver_.discard(chunk);
   }
   if (lacks_proof) list_.request_from_next_peer(now);
 }
@@ -155,7 +171,10 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
   }
   if (receiver_.deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
   const bool has_news = demand_.update(now, is_active && !blob_.is_proven());
-  if (has_news) publisher_.drop_unfetched();
+  if (has_news) {
+    publisher_.drop_unfetched();
+    peer_cells_.mute(now, demand_.fetching());
+  }
   announcer_.announce(now, imports_.update(now) || has_news,
                       !upstream_.is_denied() && upstream_.failures() == 0);
 }

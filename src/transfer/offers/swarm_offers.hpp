@@ -48,9 +48,18 @@ class SwarmOffers {
   void check_invariants() const;
 
  private:
+  /// Drops a chunk that is wrong or cannot be proven.
+  /// @param may_take_again  false: it is requested whole from a peer with a proof, or else fetched
+  void reject(ChunkIndex chunk, bool may_take_again);
+  /// After so long a reader's next chunk is overdue.
+  [[nodiscard]] Duration patience(TimePoint now) const;
+  /// Frees the buffers of chunks that will not be completed or proven.
+  void review_arriving(TimePoint now);
+
   const BlobState& blob_;
   const PeerSet& peers_;
   const StatusBoard& board_;
+  const TakeWindow& window_;
   const UpstreamStatus& upstream_;
   PeerCells& peer_cells_;
   ArrivingChunks& arriving_;
@@ -64,7 +73,6 @@ class SwarmOffers {
   PiecePublisher publisher_;
   NeedAnnouncer announcer_;
   PieceReceiver receiver_;
-  TimePoint quiet_since_{};  ///< no offer has come since then, although cells were overdue
   bool have_peers_changed_ = false;
 };
 

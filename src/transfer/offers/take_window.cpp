@@ -4,6 +4,7 @@
 #include "transfer/offers/offer_messages.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace waggle::transfer {
 namespace {
@@ -11,6 +12,8 @@ namespace {
 /// Beyond those of the shortest delay: a piece waits in its sender's queue.
 constexpr int window_pieces = 12;
 constexpr int delay_pieces_max = 32;
+/// The time constant of busy_share().
+constexpr double busy_seconds = 0.25;
 constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 
 }  // namespace
@@ -32,8 +35,14 @@ std::uint8_t TakeWindow::load(Duration length) const {
 
 Duration TakeWindow::timeout() const { return take_timeout_min + 3 * mean_; }
 
+double TakeWindow::busy_share(TimePoint now) const {
+  return busy_share_ * std::exp(-to_seconds(now - arrived_at_) / busy_seconds);
+}
+
 // A late piece shows a stalled connection if others came meanwhile, and else too short a timeout.
-void TakeWindow::arrived(TimePoint now, TimePoint taken, bool is_late) {
+void TakeWindow::arrived(TimePoint now, TimePoint taken, Duration length, bool is_late) {
+  busy_share_ = busy_share(now) + to_seconds(length) / busy_seconds;
+  arrived_at_ = now;
   if (is_late && in_time_at_ > taken) return;
   if (!is_late) in_time_at_ = now;
   const Duration delay = now - taken;

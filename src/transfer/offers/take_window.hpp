@@ -26,7 +26,9 @@ class TakeWindow {
     return open_.take(static_cast<std::uint64_t>(length.count()));
   }
   /// @param taken  when its TAKE was sent
-  void arrived(TimePoint now, TimePoint taken, bool is_late);
+  void arrived(TimePoint now, TimePoint taken, Duration length, bool is_late);
+  /// How much of the recent time the link has carried pieces: 0 to about 1.
+  [[nodiscard]] double busy_share(TimePoint now) const;
   /// In ticks of Duration.
   [[nodiscard]] std::uint64_t open() const { return open_.count(); }
 
@@ -37,6 +39,8 @@ class TakeWindow {
   std::array<Duration, 32> delays_{};  ///< the latest
   std::size_t count_ = 0;
   Duration shortest_{}, mean_{};
+  double busy_share_ = 0;  ///< as of arrived_at_
+  TimePoint arrived_at_{};
   TimePoint in_time_at_{};  ///< when the last piece came that was not late
 };
 

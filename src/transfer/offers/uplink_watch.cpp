@@ -23,7 +23,11 @@ void UplinkWatch::piece_left(TimePoint now, const UploadWindow::Piece& piece, bo
   period.bytes += piece.bytes;
   if (is_witness && !period.witness) period.witness = piece.session;
   if (is_witness && period.witness != piece.session) period.has_second_witness = true;
-  if (!period.has_second_witness || now - period.began < collapse_time) return;
+  if (now - period.began < collapse_time) return;
+  if (!period.has_second_witness) {
+    is_doubted_ = is_doubted_ || period.witness;
+    return;
+  }
   rate_ = static_cast<double>(period.bytes) / to_seconds(now - period.began);
   period_.reset();
 }

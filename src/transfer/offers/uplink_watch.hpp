@@ -16,6 +16,8 @@ class UplinkWatch {
   void piece_left(TimePoint now, const UploadWindow::Piece& piece, bool is_witness);
   /// What the uplink has carried in a time in which every piece was late, once [bytes/s].
   [[nodiscard]] std::optional<double> take_rate() { return std::exchange(rate_, std::nullopt); }
+  /// True once if that time had a single taker, whose own link may be the slow one.
+  [[nodiscard]] bool take_doubt() { return std::exchange(is_doubted_, false); }
 
  private:
   /// A time in which every piece was late.
@@ -28,6 +30,7 @@ class UplinkWatch {
 
   std::optional<Period> period_;
   std::optional<double> rate_;
+  bool is_doubted_ = false;
 };
 
 }  // namespace waggle::transfer

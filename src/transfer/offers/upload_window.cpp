@@ -22,7 +22,7 @@ constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 }  // namespace
 
 bool UploadWindow::has_room(Duration length) const {
-  const double seconds = to_seconds(round_trip_) / std::max(taken_share_, taken_share_min);
+  const double seconds = to_seconds(round_trip_) / std::max(taken_share_, taken_share_min) / slowdown_;
   return waiting_ < queued_pieces_max * length &&
          open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
 }
@@ -31,7 +31,7 @@ Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * r
 
 std::optional<TimePoint> UploadWindow::deadline() const {
   if (waiting_ == Duration()) return std::nullopt;
-  return moved_ + waiting_ + std::chrono::milliseconds(1);
+  return moved_ + from_seconds(to_seconds(waiting_) * slowdown_) + std::chrono::milliseconds(1);
 }
 
 void UploadWindow::offered(TimePoint now, Duration length) {
@@ -64,6 +64,8 @@ void UploadWindow::set_stuck(Piece& piece) {
 std::optional<UploadWindow::Piece> UploadWindow::sent(TimePoint now, SessionId session) {
   const auto piece = std::ranges::find(unsent_, session, &Piece::session);
   if (piece == unsent_.end()) return std::nullopt;
+  const double took = to_seconds(now - std::max(moved_, piece->queued)) / to_seconds(piece->length);
+  slowdown_ = std::max(1.0, slowdown_ + (std::min(took, 4 * slowdown_) - slowdown_) / 8);
   moved_ = now;
   std::for_each(unsent_.begin(), std::next(piece), [this](Piece& each) { set_stuck(each); });
   const Piece left = *piece;

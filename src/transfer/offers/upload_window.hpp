@@ -52,6 +52,7 @@ class UploadWindow {
   Duration waiting_{};  ///< of the pieces that are not stuck
   Duration round_trip_{};
   double taken_share_ = 1;
+  double slowdown_ = 1;  ///< pieces take so many times longer to leave than the stated rate says
   TimePoint moved_{};
   TimePoint next_offer_at_{};
 };

@@ -55,18 +55,22 @@ bool ZoneImports::update(TimePoint now) {
   for_each_run(demand_.fetching() - fetched_,
                [&](ChunkRun run) { leases_.keep(now, leased_blob(), run); });
   fetched_ = demand_.fetching();
-  const CellSet unwanted = leased_ - demand_.wanted() - demand_.secured();
-  for_each_run(unwanted, [&](ChunkRun run) { leases_.release(now, leased_blob(), run); });
-  leased_ = leased_ - unwanted;
-  if (has_near_holder_) return leased_ != before;
-
   const CellSet need =
       has_far_holder_ ? demand_.need() : demand_.need() & (peer_cells_.near() | peer_cells_.far());
-  CellSet abroad =
-      (has_far_holder_ ? need : need & peer_cells_.far()) - peer_cells_.near() - leased_;
   const std::uint64_t lead = std::max<std::uint64_t>(
       import_lead_pieces * piece_cells_for(candidates_.board().own(), layout),
       layout.chunk_bytes() / cell_bytes);
+  // Earlier cells may have appeared since a lease began, and the zone should not wait for those.
+  const CellSet distant = demand_.need() & CellSet({need.after(3 * lead), cells_max});
+  const CellSet unwanted = (leased_ - demand_.wanted() - demand_.secured()) | (leased_ & distant);
+  for_each_run(unwanted, [&](ChunkRun run) {
+    leases_.release(now, leased_blob(), run);
+    leased_.remove(cells_of(layout, run.first, run.end));
+  });
+  if (has_near_holder_) return leased_ != before;
+
+  CellSet abroad =
+      (has_far_holder_ ? need : need & peer_cells_.far()) - peer_cells_.near() - leased_;
   // Cells that the zone has are counted too: while they keep the link busy, nothing is imported.
   if (abroad.first_from().value_or(cells_max) >= need.after(lead)) return leased_ != before;
   abroad = abroad & CellSet({0, need.after(2 * lead)});

@@ -45,7 +45,7 @@ void LinkJudge::fetches_at(TimePoint now, std::uint64_t flow) {
   plan(now, Purpose::check, Duration());
 }
 
-void LinkJudge::peer_slowed(TimePoint now) {
+void LinkJudge::doubt_rate(TimePoint now) {
   if (now < recheck_from_) return;
   recheck_from_ = now + recheck_period;
   plan(now, Purpose::measure, Duration());
@@ -65,9 +65,16 @@ void LinkJudge::uplink_collapsed(TimePoint now, std::uint64_t flow) {
 }
 
 bool LinkJudge::is_rate_open() const {
-  return rate_ > 0 && rate_ < limit_ && node_.config().link_rate == 0 && !is_slow() &&
-         static_cast<double>(rate_) < node_.tuning().slow_holders.origin_rate_max &&
-         node_.view().registrar_candidates().size() <= test_partners;
+  if (tested_with_.empty() || rate_ == 0 || rate_ >= limit_ ||
+      static_cast<double>(rate_) >= node_.tuning().slow_holders.origin_rate_max)
+    return false;
+  std::uint64_t together = 0;
+  for (const NodeId& partner : tested_with_) {
+    const std::uint64_t rate = board_.of(partner).rate;
+    if (rate == 0) return false;
+    together += rate;
+  }
+  return !is_notably_faster(together, rate_) && !is_slow();
 }
 
 void LinkJudge::downloads_ended(TimePoint now) {
@@ -181,7 +188,7 @@ void LinkJudge::start_test(TimePoint now) {
   }
   if (!has_dialled && sessions.size() < partners_.size())
     return plan(now, purpose_, next_test_delay);
-  partners_.clear();
+  tested_with_ = std::exchange(partners_, {});
   if (!sessions.empty())
     return test_.start(
         now, sessions,

@@ -24,8 +24,8 @@ class LinkJudge {
   void set_limit(std::uint64_t limit);
   /// This node has fetched for others at this rate for a while [bytes/s].
   void fetches_at(TimePoint now, std::uint64_t flow);
-  /// Another node's rate has fallen. The cause may be a link that this node shares.
-  void peer_slowed(TimePoint now);
+  /// Plans a test, for example because another node has slowed and may share this one's link.
+  void doubt_rate(TimePoint now);
   /// The link has been seen to carry this rate [bytes/s]. Returns true if rate() has risen.
   bool link_carries(std::uint64_t flow);
   /// The uplink carries only this rate [bytes/s]. That is believed until the next check is due.
@@ -45,8 +45,7 @@ class LinkJudge {
     return std::min({is_lossy_ ? rate_ / 2 : rate_, limit_, collapsed_rate_});
   }
   [[nodiscard]] bool is_slow() const;
-  /// True if the tests had so few partners that these may have been the limit, and an origin could
-  /// be faster.
+  /// True if the partners of the last test may have been its limit, and an origin could be faster.
   [[nodiscard]] bool is_rate_open() const;
 
  private:
@@ -88,6 +87,7 @@ class LinkJudge {
   std::optional<TimePoint> retest_at_;
   std::size_t retest_count_ = 0;  ///< since another node became faster
   std::vector<NodeId> partners_;  ///< being dialled
+  std::vector<NodeId> tested_with_;
   TimePoint tested_at_{}, recheck_from_{}, used_at_{};
 };
 

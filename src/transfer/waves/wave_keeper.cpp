@@ -30,7 +30,7 @@ void WaveKeeper::heard(TimePoint now, const NodeId& from, const NodeStatus& stat
   if (!node_.config().sends_status) return;
   const std::uint64_t before = board_.of(from).rate;
   if (status.rate > 0 && !status.is_slow && is_clearly_faster(before, status.rate))
-    judge_.peer_slowed(now);
+    judge_.doubt_rate(now);
   // A crowd joins as a whole, although its nodes have measured different rates.
   if (const auto& place = board_.of(from).place;
       place && place->ticket > 0 && status.place && status.place->ticket == 0 &&

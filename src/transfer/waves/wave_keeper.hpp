@@ -48,6 +48,10 @@ class WaveKeeper {
     judge_.uplink_collapsed(now, static_cast<std::uint64_t>(flow));
     update_at_ = now;
   }
+  void doubt_rate(TimePoint now) {
+    judge_.doubt_rate(now);
+    update_at_ = now;
+  }
   void link_carries(TimePoint now, double flow) {
     if (judge_.link_carries(static_cast<std::uint64_t>(flow))) update_at_ = now;
   }

@@ -181,6 +181,29 @@ void draw_files(Prng& prng, const JobChoices& choices, JobPlan& plan) {
   plan.cut_at(ends, plan.has_segments ? one_of(prng, {2, 4, 10}) : 3);
 }
 
+std::string describe_troubles(const JobPlan& plan) {
+  std::string text;
+  if (plan.zones_use_origin) text += ", fenced";
+  if (plan.slows_at_start) text += ", slow since the start";
+  if (plan.link_delay) text += fmt::format(", delay {:.3f} s", to_seconds(*plan.link_delay));
+  if (plan.connection_rate) text += ", capped requests";
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    const JobNode& node = plan.nodes[i];
+    const auto at = [&](std::string_view what, std::optional<Duration> time) {
+      if (time) text += fmt::format(", n{} {} at {:.2f} s", i, what, to_seconds(*time));
+    };
+    at("crashes", node.crashes_at);
+    at("freezes", node.freezes_at);
+    at("lies", node.corrupts_at);
+    at(fmt::format("slows to {:.1f} Mb/s", in_mbit(node.later_rate)), node.slows_at);
+    if (node.upload_rate) text += fmt::format(", n{} sends {:.1f} Mb/s", i, in_mbit(*node.upload_rate));
+    if (node.stated_rate)
+      text += fmt::format(", n{} states {:.1f} Mb/s", i, in_mbit(static_cast<double>(*node.stated_rate)));
+    if (node.is_keyless) text += fmt::format(", n{} keyless", i);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::uint64_t JobNode::read_bytes() const {
@@ -240,11 +263,40 @@ void JobPlan::draw_faults() {
   }
 }
 
+void JobPlan::draw_hardships() {
+  has_hardships = true;
+  Prng prng(mix_seed(seed ^ 0x68617264U));
+  const auto occurs = [&] { return prng.chance(0.2); };
+  const auto any_node = [&]() -> JobNode& { return nodes[prng.below(nodes.size())]; };
+  if (occurs()) {
+    JobNode& node = any_node();
+    node.upload_rate = node.rate * one_of(prng, {0.02, 0.1, 0.3});
+  }
+  if (occurs()) {
+    JobNode& node = any_node();
+    node.slows_at = from_seconds(static_cast<double>(blob_bytes) / healthy_rate * prng.unit());
+    node.later_rate = node.rate * one_of(prng, {0.05, 0.2});
+  }
+  if (occurs()) {
+    JobNode& node = any_node();
+    node.stated_rate = static_cast<std::uint64_t>(node.rate * one_of(prng, {0.01, 0.1, 10., 100.}));
+  }
+  if (occurs()) slows_at_start = true;
+  if (occurs()) link_delay = std::chrono::milliseconds(one_of(prng, {2, 10, 40}));
+  if (occurs()) origin_rate = healthy_rate * one_of(prng, {0.1, 0.3});
+  if (occurs()) connection_rate = healthy_rate / 20;
+  if (occurs()) zones_use_origin = true;
+  if (occurs() && zone_count > 1) uplink_rate = healthy_rate * one_of(prng, {0.05, 0.25});
+  if (!occurs()) return;
+  for (const std::size_t i : some_nodes(prng, *this, nodes.size() / 2)) nodes[i].is_keyless = true;
+}
+
 SwarmWorldConfig JobPlan::world_config() const {
   SwarmWorldConfig config{.node_count = nodes.size() + idle_count,
                           .seed = seed,
                           .node = {healthy_rate, healthy_rate},
                           .origin_rate = origin_rate,
+                          .connection_rate = connection_rate,
                           .link = {.timeouts = stall_share,
                                    .timeout_max = std::chrono::milliseconds(200),
                                    .seed = seed},
@@ -255,6 +307,10 @@ SwarmWorldConfig JobPlan::world_config() const {
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
     if (nodes[i].is_keyless) config.keyless.insert(i);
+  }
+  if (link_delay) {
+    config.link.delay = *link_delay;
+    config.link.queue += *link_delay;  // the links count the bytes in flight as queued
   }
   config.zones.resize(zone_count);
   for (SwarmZone& zone : config.zones) zone.uplink_rate = uplink_rate.value_or(zone.uplink_rate);
@@ -272,12 +328,13 @@ std::string JobPlan::describe() const {
     if (node.rate < healthy_rate) ++slow;
   }
   std::string line = fmt::format(
-      "seed {}: {:.1f} MiB, {} nodes at {:.0f} Mb/s ({} slow), origin x{:.0f}, zones {}", seed,
+      "seed {}: {:.1f} MiB, {} nodes at {:.0f} Mb/s ({} slow), origin x{:g}, zones {}", seed,
       in_mib(blob_bytes), nodes.size(), in_mbit(healthy_rate), slow, origin_rate / healthy_rate,
       zone_count);
-  if (uplink_rate) line += fmt::format(" (uplink x{:.0f})", *uplink_rate / healthy_rate);
+  if (uplink_rate) line += fmt::format(" (uplink x{:g})", *uplink_rate / healthy_rate);
   if (idle_count > 0) line += fmt::format(", {} idle", idle_count);
   if (stall_share > 0) line += ", stalls";
+  line += describe_troubles(*this);
   if (has_files) line += has_segments ? ", segments" : ", files";
   line += fmt::format(", starts in {:.2f} s;", to_seconds(start_spread));
   for (const auto& [role, count] : roles) line += fmt::format(" {}={}", role, count);

@@ -55,6 +55,8 @@ struct JobNode {
   std::optional<double> upload_rate{};         ///< if it differs from `rate`
   std::vector<JobStop> stops{};
   std::optional<Duration> freezes_at{}, corrupts_at{};
+  std::optional<Duration> slows_at{};  ///< then both its rates fall to `later_rate`
+  double later_rate = 0;
 
   /// False if its own reads need not end.
   [[nodiscard]] bool is_sound() const {
@@ -107,6 +109,9 @@ struct JobPlan {
   std::size_t idle_count = 0;     ///< further members, which neither hold nor read
   double stall_share = 0;    ///< of the sends on a busy uplink: their connection stops for 200 ms
   bool uses_offers = false;  ///< see ClusterView::uses_offers
+  bool has_hardships = false;  ///< see draw_hardships
+  std::optional<Duration> link_delay{};     ///< one way
+  std::optional<double> connection_rate{};  ///< the origin's limit for each request [bytes/s]
 
   [[nodiscard]] static JobPlan draw(std::uint64_t seed, const JobChoices& choices = {});
   /// Replaces the blob with files, of which each reader takes several at a time.
@@ -118,6 +123,9 @@ struct JobPlan {
   /// One or two nodes crash, freeze or send wrong bytes. The bounds on bytes do not hold then
   /// either.
   void draw_faults();
+  /// Links that are narrow, long, misstated or collapse; a slow origin; nodes without a credential.
+  /// The bounds on bytes and times do not allow for these.
+  void draw_hardships();
   [[nodiscard]] SwarmWorldConfig world_config() const;
   /// One line, without a line break.
   [[nodiscard]] std::string describe() const;

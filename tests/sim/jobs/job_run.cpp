@@ -69,7 +69,12 @@ class JobRun {
  private:
   /// Enough for the slowest node to send the blob to each of the others in turn.
   [[nodiscard]] Duration budget() const {
-    const double slowest = std::ranges::min_element(plan_.nodes, {}, &JobNode::rate)->rate;
+    double slowest = std::min({plan_.origin_rate, plan_.uplink_rate.value_or(plan_.origin_rate),
+                               plan_.connection_rate.value_or(plan_.origin_rate)});
+    for (const JobNode& node : plan_.nodes) {
+      slowest = std::min({slowest, node.rate, node.upload_rate.value_or(node.rate),
+                          node.slows_at ? node.later_rate : node.rate});
+    }
     return 60s + plan_.start_spread +
            from_seconds(static_cast<double>(blob_.size * plan_.nodes.size()) / slowest);
   }
@@ -101,6 +106,11 @@ class JobRun {
       world_.at(job_begin + *node.freezes_at, [this, index] { world_.stop(index); });
     if (node.corrupts_at)
       world_.at(job_begin + *node.corrupts_at, [this, index] { world_.corrupt(index); });
+    if (node.slows_at) {
+      world_.at(job_begin + *node.slows_at, [this, index, rate = node.later_rate] {
+        world_.set_rates(index, {rate, rate});
+      });
+    }
     for (const JobStop& stop : node.stops) world_.hang_up(index, job_begin + stop.at, stop.closes);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
       request_next(index, job_begin + node.start);
@@ -138,6 +148,7 @@ class JobRun {
                              in_mib(range.begin), in_mib(range.end), read.is_sparse, read.is_intact,
                              read.error.has_value()));
     if (read.reader != ReaderId{} && !read.is_sparse) result.asked_for_all = true;
+    result.has_failed = result.has_failed || read.error.has_value();
     result.worst_gap = std::max(result.worst_gap, read.worst_gap);
     if (read.is_intact) result.read_bytes += read.range.size();
     if (result.read_bytes == node.read_bytes()) result.time = world_.now() - job_begin - node.start;
@@ -166,12 +177,14 @@ std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& re
   const bool has_frozen = std::ranges::any_of(
       plan.nodes, [](const JobNode& node) { return node.freezes_at.has_value(); });
   if (!result.leak.empty() && !has_frozen) found.push_back({"leak", result.leak});
-  const bool is_disturbed = std::ranges::any_of(
+  const bool is_disturbed = plan.has_hardships || std::ranges::any_of(
       plan.nodes, [](const JobNode& node) { return !node.stops.empty() || !node.is_sound(); });
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const JobNode& node = plan.nodes[i];
     const JobNodeResult& got = result.nodes[i];
-    if (!node.is_holder && !got.time && node.is_sound()) {
+    // A keyless node may ask for bytes that no other node has or wants.
+    const bool is_refused = plan.has_hardships && node.is_keyless && got.has_failed;
+    if (!node.is_holder && !got.time && node.is_sound() && !is_refused) {
       found.push_back({fmt::format("unfinished {}", name_of(node.pattern)),
                        fmt::format("n{} read {:.2f} of {:.2f} MiB", i, in_mib(got.read_bytes),
                                    in_mib(node.read_bytes()))});

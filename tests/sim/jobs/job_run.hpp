@@ -12,6 +12,7 @@ struct JobNodeResult {
   Duration worst_gap{};          ///< of its reads, see SwarmRead
   bool asked_for_all = false;    ///< one of its readers was not sparse
   SwarmWorld::Traffic traffic;
+  bool has_failed = false;  ///< a read has ended with an error
   transfer::ExchangeStats stats;
 };
 

@@ -22,6 +22,7 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --quiet        only the summary
   --stops        the readers are stopped at random moments, and ask again
   --faults       one or two nodes crash, freeze or send wrong bytes
+  --hardships    narrow, long, misstated or collapsing links; a slow origin; keyless nodes
   --offers       the nodes offer and take pieces, instead of relaying stripes
   --wide         also draws stalls, up to 256 nodes, idle members, layers and segments
   --nodes-max=N  draws up to N nodes instead of 16
@@ -43,6 +44,7 @@ constexpr Duration first_byte = std::chrono::seconds(8);
 struct Options {
   std::uint64_t first = 1, last = 0;
   bool table = false, trace = false, quiet = false, stops = false, faults = false, offers = false;
+  bool hardships = false;
   JobChoices choices;
 };
 
@@ -84,6 +86,7 @@ bool parse_argument(std::string_view text, Options& options) {
   if (text == "--trace") return options.trace = true;
   if (text == "--stops") return options.stops = true;
   if (text == "--faults") return options.faults = true;
+  if (text == "--hardships") return options.hardships = true;
   if (text == "--offers") return options.offers = true;
   if (text == "--wide") return options.choices.is_wide = true;
   if (text == "--quiet") return options.quiet = true;
@@ -173,10 +176,12 @@ class Summary {
   std::map<std::string, std::vector<std::pair<double, std::uint64_t>>> samples_;  ///< value, seed
 };
 
-void print_long_waits(const JobResult& result) {
+void print_long_waits(const JobPlan& plan, const JobResult& result) {
   for (std::size_t i = 0; i < result.nodes.size(); ++i) {
+    if (!plan.nodes[i].is_sound()) continue;
     const Duration wait = result.nodes[i].worst_gap;
     if (wait > first_byte) fmt::print("  n{} waits {:.1f} s\n", i, to_seconds(wait));
+    if (result.nodes[i].has_failed) fmt::print("  n{} gets an error\n", i);
   }
 }
 
@@ -212,13 +217,14 @@ int main(int count, char** arguments) {
     plan.uses_offers = options.offers;
     if (options.stops) plan.draw_stops();
     if (options.faults) plan.draw_faults();
+    if (options.hardships) plan.draw_hardships();
     if (!options.quiet) fmt::print("{}\n", plan.describe());
     const JobResult result = run_job(plan, options.trace);
     summary.add(plan, result);
     if (options.quiet) continue;
     if (options.table || is_single) fmt::print("{}", job_table(plan, result));
     print_misses(plan, result);
-    print_long_waits(result);
+    print_long_waits(plan, result);
     for (const JobViolation& violation : violations_of(plan, result))
       fmt::print("  FAILED {}: {}\n", violation.kind, violation.detail);
   }
