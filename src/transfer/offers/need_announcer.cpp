@@ -16,7 +16,7 @@ constexpr Duration need_burst = std::chrono::milliseconds(100);
 }  // namespace
 
 NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
-                             const CandidateSet& candidates, const PeerSet& peers,
+                             const CandidateSet& candidates, const PeerSet& peers, const PeerCells& peer_cells,
                              const Demand& demand, const ZoneImports& imports,
                              const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
                              OutputQueue& out)
@@ -24,6 +24,7 @@ NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
       readers_(readers),
       candidates_(candidates),
       peers_(peers),
+      peer_cells_(peer_cells),
       demand_(demand),
       imports_(imports),
       doubts_(doubts),
@@ -65,11 +66,14 @@ void NeedAnnouncer::set_late(const NodeId& node, bool is_late) {
 
 void NeedAnnouncer::review_peers(TimePoint now) {
   const StatusBoard& board = candidates_.board();
-  has_level_holder_ = std::ranges::any_of(peers_.all(), [&](const auto& entry) {
-    const SwarmPeer& peer = entry.second;
-    return peer.all && peer.counted && peer.is_in_reach &&
-           !is_slower(board.of(peer.node), board.own());
-  });
+  has_holder_ = has_level_holder_ = false;
+  for (const auto& [node, peer] : peers_.all()) {
+    if (!peer.all || !peer.counted || !peer.is_in_reach || peer_cells_.is_mute(node) ||
+        blame_.is_set_aside(now, node))
+      continue;
+    has_holder_ = true;
+    has_level_holder_ = has_level_holder_ || !is_slower(board.of(node), board.own());
+  }
   std::erase_if(told_, [&](const auto& entry) { return peers_.find(entry.first) == nullptr; });
   for (const auto& [node, peer] : peers_.all()) {
     const Use* told = find_in(told_, node);

@@ -14,7 +14,7 @@ namespace waggle::transfer {
 class NeedAnnouncer {
  public:
   NeedAnnouncer(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                const PeerSet& peers, const Demand& demand, const ZoneImports& imports,
+                const PeerSet& peers, const PeerCells& peer_cells, const Demand& demand, const ZoneImports& imports,
                 const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
                 OutputQueue& out);
 
@@ -24,6 +24,8 @@ class NeedAnnouncer {
   [[nodiscard]] CellSet verified_only(const NodeId& node) const {
     return doubts_.is_doubted(node) ? CellSet({0, cells_max}) : demand_.failed();
   }
+  /// True if a complete peer is counted on.
+  [[nodiscard]] bool has_holder() const { return has_holder_; }
   /// In cells.
   [[nodiscard]] std::uint32_t piece_cells() const;
 
@@ -52,6 +54,7 @@ class NeedAnnouncer {
   const ReaderSet& readers_;
   const CandidateSet& candidates_;
   const PeerSet& peers_;
+  const PeerCells& peer_cells_;
   const Demand& demand_;
   const ZoneImports& imports_;
   const PieceBlame& doubts_;
@@ -64,7 +67,8 @@ class NeedAnnouncer {
   std::set<NodeId> late_;
   bool is_due_ = false;  ///< all peers are to be told
   TimePoint ready_at_{};
-  bool has_level_holder_ = false;  ///< a complete peer that is not slower than this node
+  bool has_holder_ = false;
+  bool has_level_holder_ = false;  ///< one that is not slower than this node
   bool was_prefetch_ = false, could_fetch_ = false;
 };
 

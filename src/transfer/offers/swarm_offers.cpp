@@ -29,7 +29,7 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
       blame_(blob_, proof.blame, context.bans),
       publisher_(blob_, state.fetches, arriving_, verifier_, context.offers, out_),
-      announcer_(blob_, state.readers, state.candidates, peers_, demand_, imports_, blame_,
+      announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_, blame_,
                  proof.blame, list_, out_),
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
                 verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
@@ -156,7 +156,9 @@ void SwarmOffers::review_arriving(TimePoint now) {
     const bool is_wanted = demand_.wanted().overlaps(cells_of(blob_.layout(), chunk));
     // A slow node may take long for the rest of a chunk, and should not receive its start twice.
     const bool is_in_the_way = !arriving_.has_ample_room() && arriving_.is_silent(now, chunk);
-    if (is_in_the_way || (is_stale && !is_wanted)) receiver_.discard(chunk);
+    // The origin is not asked for a chunk that has begun to arrive.
+    const bool has_source = announcer_.has_holder() || peer_cells_.may_come(chunk);
+    if (is_in_the_way || (is_stale && !(is_wanted && has_source))) receiver_.discard(chunk);
   }
   if (lacks_proof) list_.request_from_next_peer(now);
 }
