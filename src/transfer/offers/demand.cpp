@@ -49,13 +49,18 @@ bool Demand::update(TimePoint now, bool is_active) {
   return std::exchange(has_news_, false) || before != need_;
 }
 
-void Demand::mark_overdue(TimePoint now, Duration patience, const CellSet& at_peers) {
-  CellSet overdue;
+CellSet Demand::awaited_for(TimePoint now, Duration time) const {
+  CellSet cells;
   for (const auto& [id, reader] : readers_.all()) {
     const auto chunk = readers_.next_chunk(reader);
-    if (chunk && !reader.is_ahead && now - reader.verified_since >= patience)
-      overdue.add(cells_of(blob_.layout(), *chunk));
+    if (chunk && !blob_.has(*chunk) && !reader.is_ahead && now - reader.verified_since >= time)
+      cells.add(cells_of(blob_.layout(), *chunk));
   }
+  return cells;
+}
+
+void Demand::mark_overdue(TimePoint now, Duration patience, const CellSet& at_peers) {
+  const CellSet overdue = awaited_for(now, patience);
   hedged_ = overdue & at_peers;
   has_news_ = has_news_ || (overdue - overdue_).first_in(need_);
   overdue_ = (overdue_ | overdue) & need_;

@@ -38,6 +38,8 @@ class Demand {
   [[nodiscard]] const CellSet& overdue() const { return overdue_; }
   /// Of the chunks that have failed verification.
   [[nodiscard]] const CellSet& failed() const { return failed_; }
+  /// The next chunks of the readers that have waited for so long.
+  [[nodiscard]] CellSet awaited_for(TimePoint now, Duration time) const;
   /// The first cell of the next chunk of the reader that has waited longest.
   [[nodiscard]] Cell oldest_wait() const;
   void check_invariants() const;

@@ -16,10 +16,10 @@ constexpr Duration need_burst = std::chrono::milliseconds(100);
 }  // namespace
 
 NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
-                             const CandidateSet& candidates, const PeerSet& peers, const PeerCells& peer_cells,
-                             const Demand& demand, const ZoneImports& imports,
-                             const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
-                             OutputQueue& out)
+                             const CandidateSet& candidates, const PeerSet& peers,
+                             const PeerCells& peer_cells, const Demand& demand,
+                             const ZoneImports& imports, const PieceBlame& doubts,
+                             const BlameLedger& blame, MidstateList& list, OutputQueue& out)
     : blob_(blob),
       readers_(readers),
       candidates_(candidates),

@@ -14,9 +14,9 @@ namespace waggle::transfer {
 class NeedAnnouncer {
  public:
   NeedAnnouncer(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                const PeerSet& peers, const PeerCells& peer_cells, const Demand& demand, const ZoneImports& imports,
-                const PieceBlame& doubts, const BlameLedger& blame, MidstateList& list,
-                OutputQueue& out);
+                const PeerSet& peers, const PeerCells& peer_cells, const Demand& demand,
+                const ZoneImports& imports, const PieceBlame& doubts, const BlameLedger& blame,
+                MidstateList& list, OutputQueue& out);
 
   /// The part of the need that may be taken from this peer.
   [[nodiscard]] CellSet need_from(TimePoint now, const SwarmPeer& peer) const;

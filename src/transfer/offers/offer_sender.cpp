@@ -16,6 +16,8 @@ namespace {
 constexpr Duration offer_sweep_period = std::chrono::seconds(5);
 /// A taker without room gets no offer for two of its pieces' time. That doubles up to this power.
 constexpr unsigned full_count_max = 4;
+/// The taker's stated rate may be far too low.
+constexpr Duration full_pause_max = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -98,7 +100,8 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   } else if (link->full_until <= now) {
     const NodeStatus& taker = board_.of(out_.sessions().find(session)->peer);
     link->full_count = std::min(link->full_count + 1, full_count_max);
-    link->full_until = now + link_time(taker, link->piece_cells) * (1U << link->full_count);
+    const Duration pause = link_time(taker, link->piece_cells) * (1U << link->full_count);
+    link->full_until = now + std::min(pause, full_pause_max);
   }
   if (was_held && !link->is_held()) wake_all();
   const auto offer = std::ranges::find(open_, message.serial, &OpenOffer::serial);

@@ -81,8 +81,9 @@ bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
   // The origin's bytes share the link, and other nodes wait for them.
   if (!demand_.fetching().empty()) {
     if (!is_awaited) return false;
-    part = beside_fetch;
+    part = spare;
   }
+  if (window_.is_reserved(now)) part = spare;
   if (demand_.overdue().overlaps(piece)) part = overdue;
   if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), part))
     return false;
@@ -151,7 +152,8 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
   }
   const Take take = std::move(*found);
   takes_.erase(found);
-  window_.arrived(now, take.sent, link_time(candidates_.board().own(), take.piece.cells.size()), take.is_late);
+  window_.arrived(now, take.sent, link_time(candidates_.board().own(), take.piece.cells.size()),
+                  take.is_late);
   bool owes_more = false;
   for (Take& other : takes_) {
     if (other.session != session) continue;

@@ -11,6 +11,8 @@ namespace {
 
 constexpr Duration overdue_wait_min = std::chrono::milliseconds(600);
 constexpr Duration overdue_wait_max = std::chrono::seconds(3);
+/// Longer than the time between two ticks.
+constexpr Duration reserve_time = std::chrono::milliseconds(200);
 
 }  // namespace
 
@@ -29,8 +31,8 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
       blame_(blob_, proof.blame, context.bans),
       publisher_(blob_, state.fetches, arriving_, verifier_, context.offers, out_),
-      announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_, blame_,
-                 proof.blame, list_, out_),
+      announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_,
+                 blame_, proof.blame, list_, out_),
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
                 verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
 
@@ -131,13 +133,14 @@ Duration SwarmOffers::patience(TimePoint now) const {
   const Duration chunk_time = link_time(board_.own(), blob_.layout().chunk_bytes() / cell_bytes);
   const Duration least = overdue_wait_min + 4 * chunk_time;
   const double idle_share = std::max(1 - window_.busy_share(now), 0.01);
-  return std::max(least, std::min(from_seconds(to_seconds(least) / idle_share), overdue_wait_max));
+  return std::min(from_seconds(to_seconds(least) / idle_share), overdue_wait_max);
 }
 
 void SwarmOffers::tick(TimePoint now) {
   if (!blob_.may_offer()) return;
   have_peers_changed_ = true;
   demand_.mark_overdue(now, patience(now), peer_cells_.stored());
+  if (!demand_.awaited_for(now, overdue_wait_max).empty()) window_.reserve(now + reserve_time);
   peer_cells_.note_overdue(now, demand_.overdue());
   review_arriving(now);
 }

@@ -59,7 +59,7 @@ class SwarmOffers {
   const BlobState& blob_;
   const PeerSet& peers_;
   const StatusBoard& board_;
-  const TakeWindow& window_;
+  TakeWindow& window_;
   const UpstreamStatus& upstream_;
   PeerCells& peer_cells_;
   ArrivingChunks& arriving_;

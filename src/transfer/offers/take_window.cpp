@@ -41,7 +41,7 @@ double TakeWindow::busy_share(TimePoint now) const {
 
 // A late piece shows a stalled connection if others came meanwhile, and else too short a timeout.
 void TakeWindow::arrived(TimePoint now, TimePoint taken, Duration length, bool is_late) {
-  busy_share_ = busy_share(now) + to_seconds(length) / busy_seconds;
+  busy_share_ = std::min(1.0, busy_share(now) + to_seconds(length) / busy_seconds);
   arrived_at_ = now;
   if (is_late && in_time_at_ > taken) return;
   if (!is_late) in_time_at_ = now;

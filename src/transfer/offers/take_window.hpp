@@ -13,7 +13,7 @@ namespace waggle::transfer {
 class TakeWindow {
  public:
   /// How much of the window a piece may use, in twelfths.
-  enum class Part : std::uint8_t { beside_fetch = 4, later = 9, awaited = 12, overdue = 15 };
+  enum class Part : std::uint8_t { spare = 4, later = 9, awaited = 12, overdue = 15 };
 
   [[nodiscard]] bool has_room(Duration length, Part part) const;
   /// See TakeMessage::load.
@@ -27,8 +27,11 @@ class TakeWindow {
   }
   /// @param taken  when its TAKE was sent
   void arrived(TimePoint now, TimePoint taken, Duration length, bool is_late);
-  /// How much of the recent time the link has carried pieces: 0 to about 1.
+  /// How much of the recent time the link has carried pieces: 0 to 1.
   [[nodiscard]] double busy_share(TimePoint now) const;
+  /// A reader has waited for very long, so cells that are not overdue get only a small part.
+  void reserve(TimePoint until) { reserved_until_ = until; }
+  [[nodiscard]] bool is_reserved(TimePoint now) const { return now < reserved_until_; }
   /// In ticks of Duration.
   [[nodiscard]] std::uint64_t open() const { return open_.count(); }
 
@@ -41,6 +44,7 @@ class TakeWindow {
   Duration shortest_{}, mean_{};
   double busy_share_ = 0;  ///< as of arrived_at_
   TimePoint arrived_at_{};
+  TimePoint reserved_until_{};
   TimePoint in_time_at_{};  ///< when the last piece came that was not late
 };
 

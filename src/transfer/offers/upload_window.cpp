@@ -22,7 +22,8 @@ constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 }  // namespace
 
 bool UploadWindow::has_room(Duration length) const {
-  const double seconds = to_seconds(round_trip_) / std::max(taken_share_, taken_share_min) / slowdown_;
+  const double seconds =
+      to_seconds(round_trip_) / std::max(taken_share_, taken_share_min) / slowdown_;
   return waiting_ < queued_pieces_max * length &&
          open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
 }

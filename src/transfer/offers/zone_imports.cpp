@@ -40,7 +40,8 @@ void ZoneImports::review_holders(TimePoint now, const PeerSet& peers) {
     const SwarmPeer* peer = peers.find(holder);
     if (candidates_.is_far(holder)) {
       has_far_holder_ = has_far_holder_ || (peer != nullptr && peer->counted);
-    } else if (!is_slower(board.of(holder), board.own()) && !candidates_.is_excluded(now, holder) && !peer_cells_.is_mute(holder) &&
+    } else if (!is_slower(board.of(holder), board.own()) && !candidates_.is_excluded(now, holder) &&
+               !peer_cells_.is_mute(holder) &&
                (peer != nullptr || candidates_.find(holder)->retry_at <= now)) {
       has_near_holder_ = true;
     }

@@ -250,7 +250,8 @@ bool ExtentFetcher::prefers_parts_in_order(TimePoint now) const {
   const bool is_long =
       *blob_.size() > lead.long_blob_bytes &&
       window.pace().time_for(*blob_.size() - blob_.have_bytes()) >= lead.long_blob_time;
-  const bool is_crowd = !blob_.uses_offers() && sources_.wanter_count() >= lead.crowd_wanters && !window.has_refused(now);
+  const bool is_crowd = !blob_.uses_offers() && sources_.wanter_count() >= lead.crowd_wanters &&
+                        !window.has_refused(now);
   return (is_long || is_crowd || multicast_.has_sent(now)) && window.tail_bytes(now) &&
          may_cut_lead();
 }

@@ -155,8 +155,10 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
                          !sources_.any_peer_has(now, *chunk) &&
                          now - progress_.last_from_peer() >= readers_.patience();
   const bool is_hedge = is_overdue && fetches_.covers(first);
-  if (!continues && !is_hedge && now - reader.waiting_since < patience_of(now, reader, *chunk))
-    return;
+  Duration patience = patience_of(now, reader, *chunk);
+  // Overdue cells go first on all links, so a longer wait is not explained by a queue.
+  if (blob_.may_offer()) patience = std::min(patience, readers_.patience() * 3 / 2);
+  if (!continues && !is_hedge && now - reader.waiting_since < patience) return;
   std::uint32_t chunks = continues ? std::min(2 * reader.bypass_chunks, tuning_.chunks_max) : 1;
   if (reader.end > reader.offset && !is_hedge) chunks = chunks_for(now, reader);
   const ExtentIndex extent = layout.extent_of(*chunk);

@@ -65,7 +65,8 @@ void LinkJudge::uplink_collapsed(TimePoint now, std::uint64_t flow) {
 }
 
 bool LinkJudge::is_rate_open() const {
-  if (tested_with_.empty() || rate_ == 0 || rate_ >= limit_ ||
+  const bool has_asked_all = tested_with_.size() + 1 >= node_.view().registrar_candidates().size();
+  if (tested_with_.empty() || !has_asked_all || rate_ == 0 || rate_ >= limit_ ||
       static_cast<double>(rate_) >= node_.tuning().slow_holders.origin_rate_max)
     return false;
   std::uint64_t together = 0;

@@ -45,7 +45,8 @@ class LinkJudge {
     return std::min({is_lossy_ ? rate_ / 2 : rate_, limit_, collapsed_rate_});
   }
   [[nodiscard]] bool is_slow() const;
-  /// True if the partners of the last test may have been its limit, and an origin could be faster.
+  /// True if the partners of the last test may have been its limit, no other member is left to test
+  /// with, and an origin could be faster.
   [[nodiscard]] bool is_rate_open() const;
 
  private:

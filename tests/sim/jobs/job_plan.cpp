@@ -196,9 +196,11 @@ std::string describe_troubles(const JobPlan& plan) {
     at("freezes", node.freezes_at);
     at("lies", node.corrupts_at);
     at(fmt::format("slows to {:.1f} Mb/s", in_mbit(node.later_rate)), node.slows_at);
-    if (node.upload_rate) text += fmt::format(", n{} sends {:.1f} Mb/s", i, in_mbit(*node.upload_rate));
+    if (node.upload_rate)
+      text += fmt::format(", n{} sends {:.1f} Mb/s", i, in_mbit(*node.upload_rate));
     if (node.stated_rate)
-      text += fmt::format(", n{} states {:.1f} Mb/s", i, in_mbit(static_cast<double>(*node.stated_rate)));
+      text += fmt::format(", n{} states {:.1f} Mb/s", i,
+                          in_mbit(static_cast<double>(*node.stated_rate)));
     if (node.is_keyless) text += fmt::format(", n{} keyless", i);
   }
   return text;
@@ -327,10 +329,10 @@ std::string JobPlan::describe() const {
     ++roles[node.is_holder ? "holder" : name_of(node.pattern)];
     if (node.rate < healthy_rate) ++slow;
   }
-  std::string line = fmt::format(
-      "seed {}: {:.1f} MiB, {} nodes at {:.0f} Mb/s ({} slow), origin x{:g}, zones {}", seed,
-      in_mib(blob_bytes), nodes.size(), in_mbit(healthy_rate), slow, origin_rate / healthy_rate,
-      zone_count);
+  std::string line =
+      fmt::format("seed {}: {:.1f} MiB, {} nodes at {:.0f} Mb/s ({} slow), origin x{:g}, zones {}",
+                  seed, in_mib(blob_bytes), nodes.size(), in_mbit(healthy_rate), slow,
+                  origin_rate / healthy_rate, zone_count);
   if (uplink_rate) line += fmt::format(" (uplink x{:g})", *uplink_rate / healthy_rate);
   if (idle_count > 0) line += fmt::format(", {} idle", idle_count);
   if (stall_share > 0) line += ", stalls";

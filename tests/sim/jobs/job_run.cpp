@@ -107,9 +107,8 @@ class JobRun {
     if (node.corrupts_at)
       world_.at(job_begin + *node.corrupts_at, [this, index] { world_.corrupt(index); });
     if (node.slows_at) {
-      world_.at(job_begin + *node.slows_at, [this, index, rate = node.later_rate] {
-        world_.set_rates(index, {rate, rate});
-      });
+      world_.at(job_begin + *node.slows_at,
+                [this, index, rate = node.later_rate] { world_.set_rates(index, {rate, rate}); });
     }
     for (const JobStop& stop : node.stops) world_.hang_up(index, job_begin + stop.at, stop.closes);
     for (std::size_t i = 0; i < plan_.ranges_at_once; ++i)
@@ -177,8 +176,10 @@ std::vector<JobViolation> violations_of(const JobPlan& plan, const JobResult& re
   const bool has_frozen = std::ranges::any_of(
       plan.nodes, [](const JobNode& node) { return node.freezes_at.has_value(); });
   if (!result.leak.empty() && !has_frozen) found.push_back({"leak", result.leak});
-  const bool is_disturbed = plan.has_hardships || std::ranges::any_of(
-      plan.nodes, [](const JobNode& node) { return !node.stops.empty() || !node.is_sound(); });
+  const bool is_disturbed =
+      plan.has_hardships || std::ranges::any_of(plan.nodes, [](const JobNode& node) {
+        return !node.stops.empty() || !node.is_sound();
+      });
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const JobNode& node = plan.nodes[i];
     const JobNodeResult& got = result.nodes[i];
