@@ -58,6 +58,34 @@ sim::JobResult check_job(const sim::JobPlan& plan, double factor) {
   return result;
 }
 
+/// A small generated job, as `sim_jobs SEED --wide --nodes-max=10 --mib=16 --offers` draws it.
+sim::JobPlan drawn_job(std::uint64_t seed) {
+  auto plan = sim::JobPlan::draw(seed, {.nodes_max = 10, .mib = 16, .is_wide = true});
+  plan.uses_offers = true;
+  return plan;
+}
+
+/// Plays the job. Nothing may leak, and every read of a sound node must end.
+sim::JobResult check_ends(const sim::JobPlan& plan) {
+  INFO(plan.describe());
+  sim::JobResult result = sim::run_job(plan);
+  for (const auto& violation : sim::violations_of(plan, result))
+    FAIL_CHECK(violation.kind << ": " << violation.detail);
+  return result;
+}
+
+/// Each sound node of a drawn job with faults must have its bytes within `limit`.
+void check_faults(std::uint64_t seed, Duration limit) {
+  auto plan = drawn_job(seed);
+  plan.draw_faults();
+  const auto result = check_ends(plan);
+  INFO(plan.describe());
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+    if (plan.nodes[i].is_sound() && !plan.nodes[i].is_holder)
+      CHECK(to_seconds(result.nodes[i].time.value_or(1h)) <= to_seconds(limit));
+  }
+}
+
 }  // namespace
 
 TEST_SUITE("scenario/offers") {
@@ -114,17 +142,74 @@ TEST_SUITE("scenario/offers") {
     check_job(plan, 1.5);
   }
 
-  TEST_CASE("beside nodes that crash, freeze or lie, every read ends with its bytes") {
-    for (const std::uint64_t seed : sim::seeds(30)) {
-      auto plan = sim::JobPlan::draw(seed, {.nodes_max = 8, .mib = 16, .is_wide = true});
-      plan.uses_offers = true;
+  TEST_CASE("beside nodes that crash, freeze or lie, no reader waits for 8 s") {
+    for (const std::uint64_t seed : sim::seeds(120)) {
+      auto plan = drawn_job(seed);
       plan.draw_faults();
-      for (const auto& violation : sim::violations_of(plan, sim::run_job(plan))) {
-        FAIL_CHECK(violation.kind << ": " << violation.detail
-                                  << "\nreplay: build-quick/tests/sim/sim_jobs " << seed
-                                  << " --wide --nodes-max=8 --mib=16 --offers --faults");
+      const auto result = check_ends(plan);
+      INFO(plan.describe());
+      for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
+        // The slowest links take half a second for a chunk, and a liar makes them repeat some.
+        if (plan.nodes[i].is_sound() && plan.nodes[i].rate >= plan.healthy_rate)
+          CHECK(to_seconds(result.nodes[i].worst_gap) < 8);
       }
     }
+  }
+
+  TEST_CASE("on narrow, long, misstated and collapsing links, every read ends") {
+    for (const std::uint64_t seed : sim::seeds(30)) {
+      auto plan = drawn_job(seed);
+      plan.draw_hardships();
+      check_ends(plan);
+    }
+  }
+
+  TEST_CASE("a frozen node is not counted on for what it was fetching") { check_faults(71, 5s); }
+  TEST_CASE("a frozen importer is not counted on") { check_faults(196, 6s); }
+  TEST_CASE("a frozen holder does not keep a slower one from being used") {
+    check_faults(456, 12s);
+  }
+  TEST_CASE("a complete chunk that nobody can prove is fetched") { check_faults(97, 5s); }
+  TEST_CASE("a partial chunk that has lost its sender is fetched") { check_faults(633, 2s); }
+
+  TEST_CASE("zones behind narrow uplinks import different cells and exchange them") {
+    auto plan = offers_job({whole_reader(3)});
+    for (std::size_t i = 0; i < 23; ++i) plan.nodes.push_back(whole_reader(i % 4));
+    plan.uplink_rate = link_rate;
+    check_job(plan, 1.7);
+  }
+
+  TEST_CASE("readers that wait behind each other on a full link import nothing") {
+    constexpr double rate = 5e6;
+    auto plan = offers_job({});
+    plan.healthy_rate = rate;
+    plan.zone_count = 2;
+    plan.ranges_at_once = 8;
+    for (std::size_t i = 0; i < 8; ++i) {
+      sim::JobNode node{.zone = i % 2, .rate = rate, .is_holder = i < 2};
+      node.pattern = sim::ReadPattern::whole_ranges;
+      for (std::uint64_t at = 0; at < job_bytes && !node.is_holder; at += MiB)
+        node.ranges.push_back({at, at + MiB});
+      plan.nodes.push_back(node);
+    }
+    CHECK(check_job(plan, 1.2).crossing_bytes <= job_bytes / 10);
+  }
+
+  TEST_CASE("a node that overstates its rate does not send each cell to every taker") {
+    auto plan = drawn_job(161);  // its first node fetches, and sends a 33rd of its stated rate
+    plan.draw_hardships();
+    REQUIRE(plan.nodes.front().stated_rate);
+    CHECK(check_ends(plan).nodes.front().sent_bytes <= 3 * plan.blob_bytes);
+  }
+
+  TEST_CASE("a taker that understates its rate gets all of its files") {
+    const sim::JobNode holder{.rate = link_rate, .is_holder = true};
+    sim::JobNode taker = whole_reader(0, 0ms, 1e6);
+    taker.stated_rate = 10'000;
+    taker.is_keyless = true;
+    auto plan = offers_job({holder, taker});
+    plan.cut_at({12 * MiB, job_bytes}, 2);
+    CHECK(to_seconds(check_ends(plan).nodes.back().worst_gap) < 8);
   }
 
   TEST_CASE("a reader of a slice does not wait for a long request to get there") {

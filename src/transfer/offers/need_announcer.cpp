@@ -48,8 +48,7 @@ NeedAnnouncer::Use NeedAnnouncer::use_of(TimePoint now, const SwarmPeer& peer) c
 CellSet NeedAnnouncer::need_for(Use use) const {
   if (use == Use::none) return {};
   if (use == Use::all) return demand_.need();
-  return demand_.need() &
-         (use == Use::imports ? imports_.leased() | demand_.overdue() : demand_.overdue());
+  return demand_.need() & (use == Use::imports ? imports_.leased() : demand_.overdue());
 }
 
 CellSet NeedAnnouncer::need_from(TimePoint now, const SwarmPeer& peer) const {
@@ -110,7 +109,7 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
     message.need = need_for(use);
     message.verified_only = verified_only(peer.node);
     out_.send(peer.session, message);
-    if (peer.all && !list_.has_links() && !message.need.empty()) list_.request(now, peer);
+    if (peer.all && !list_.has_links()) list_.request(now, peer);
   };
   const std::set<NodeId> untold = std::exchange(untold_, {});
   if (to_all) {

@@ -18,6 +18,8 @@ constexpr Duration offer_sweep_period = std::chrono::seconds(5);
 constexpr unsigned full_count_max = 4;
 /// The taker's stated rate may be far too low.
 constexpr Duration full_pause_max = std::chrono::milliseconds(500);
+/// A taker is neglected if it has had no offer for twice as long as another, and this much more.
+constexpr Duration neglect_time = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -204,6 +206,19 @@ void OfferSender::expire(TimePoint now) {
   if (sweep_at_ == TimePoint::max() && !blobs_.empty()) sweep_at_ = now + offer_sweep_period;
 }
 
+// A client's blobs that took turns would end together, and the links would idle until it has asked
+// for the next ones. But neither overdue cells nor other takers wait for a blob to end.
+bool OfferSender::goes_before(TimePoint now, const Blob& blob, const Supply::Choice& choice,
+                              const Blob& other, const Supply::Choice& others) {
+  if (choice.rank != others.rank) return choice.rank < others.rank;
+  if (choice.is_overdue || others.is_overdue) return blob.offered_at < other.offered_at;
+  const Duration wait = now - choice.offered_at;
+  const Duration other_wait = now - others.offered_at;
+  if (std::max(wait, other_wait) > 2 * std::min(wait, other_wait) + neglect_time)
+    return wait > other_wait;
+  return choice.need_count < others.need_count;
+}
+
 bool OfferSender::offer_one(TimePoint now) {
   if (awake_.empty() || !window_.has_room(piece_time_)) return false;
   // An answer usually comes before this timer.
@@ -218,11 +233,7 @@ bool OfferSender::offer_one(TimePoint now) {
     const auto own = entry.second.supply.choose(now, ready_at_);
     tag = own ? std::next(tag) : awake_.erase(tag);
     if (!own) continue;
-    // Overdue blobs take turns, or a large one could wait until its reader gives up.
-    const bool are_overdue = best != nullptr && own->rank == choice.rank &&
-                             own->rank.urgency == Supply::Urgency::overdue;
-    if (best == nullptr || (are_overdue ? entry.second.offered_at < best->second.offered_at
-                                        : own->goes_before(choice))) {
+    if (best == nullptr || goes_before(now, entry.second, *own, best->second, choice)) {
       best = &entry;
       choice = *own;
     }
@@ -239,6 +250,7 @@ bool OfferSender::offer_one(TimePoint now) {
   window_.offered(now, length);
   TakerLink& link = links_.at(offer.session);
   ++link.unanswered;
+  link.offered_at = now;
   link.piece_cells = piece.size();
   out_.send(offer.session, std::move(offer.message));
   return true;

@@ -93,6 +93,9 @@ class OfferSender {
   /// @param round_trip  empty unless it says something about this node's link
   void close(const OpenOffer& offer, std::optional<Duration> round_trip, CellRun taken);
   void expire(TimePoint now);
+  [[nodiscard]] static bool goes_before(TimePoint now, const Blob& blob,
+                                        const Supply::Choice& choice, const Blob& other,
+                                        const Supply::Choice& others);
   bool offer_one(TimePoint now);
   void wake_all();
 

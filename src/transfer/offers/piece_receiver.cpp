@@ -73,23 +73,31 @@ OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cel
   return distance > lag_pieces_max * piece_cells ? at(next) : *rarest;
 }
 
+// Short of memory, a prefetch completes the chunks that it has begun, and then takes one at a time.
+CellSet PieceReceiver::with_place(const CellSet& cells) const {
+  const bool is_fetching = !demand_.fetching().empty();
+  if (!is_fetching && arriving_.has_ample_room()) return cells;
+  CellSet places =
+      CellSet({0, awaited_end(demand_.need(), announcer_.piece_cells())}) | demand_.overdue();
+  // The origin's bytes share the link, and other nodes wait for them.
+  if (is_fetching) return is_reading() ? cells & places : CellSet();
+  const std::vector<ChunkIndex> begun = arriving_.chunks();
+  if (!is_reading() && !begun.empty()) places = {};
+  for (const ChunkIndex chunk : begun) places.add(cells_of(blob_.layout(), chunk));
+  return cells & places;
+}
+
 bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
-  const bool is_awaited = !readers_.are_all_prefetch() && !readers_.are_all_ahead() &&
-                          piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
+  const bool is_awaited =
+      is_reading() && piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
   using enum TakeWindow::Part;
   TakeWindow::Part part = is_awaited ? awaited : later;
-  // The origin's bytes share the link, and other nodes wait for them.
-  if (!demand_.fetching().empty()) {
-    if (!is_awaited) return false;
-    part = spare;
-  }
-  if (window_.is_reserved(now)) part = spare;
+  if (!demand_.fetching().empty() || window_.is_reserved(now)) part = spare;
   if (demand_.overdue().overlaps(piece)) part = overdue;
   if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), part))
     return false;
   const ChunkIndex chunk = chunk_of(blob_.layout(), piece.first);
   if (arriving_.contains(chunk)) return true;
-  if (!is_awaited && !arriving_.has_ample_room()) return false;
   if (!arriving_.begin(now, chunk, cell_bytes)) return false;
   publisher_.drop_unfetched();
   return true;
@@ -106,6 +114,9 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   const CellSet verified_only = announcer_.verified_only(node);
   if (!peer->all) cells = cells - (verified_only - message.verified);
   if (cells.empty()) return out_.send(session, std::move(answer));
+  cells = with_place(cells);
+  answer.is_full = cells.empty();
+  if (answer.is_full) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
   // Hashes cover whole blocks, so a wrong one is only traced if it has a single sender.

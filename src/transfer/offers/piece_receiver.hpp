@@ -55,6 +55,12 @@ class PieceReceiver {
   /// @param cells  offered and needed; not empty
   [[nodiscard]] OfferedPiece choose(const OfferMessage& offer, const CellSet& cells,
                                     std::uint32_t piece_cells);
+  /// False if the blob is only prefetched or read ahead.
+  [[nodiscard]] bool is_reading() const {
+    return !readers_.are_all_prefetch() && !readers_.are_all_ahead();
+  }
+  /// Those of the cells for which there is memory and bandwidth to spare.
+  [[nodiscard]] CellSet with_place(const CellSet& cells) const;
   [[nodiscard]] bool make_room(TimePoint now, CellRun piece);
   /// Removes the takes that match. The cells of those that were not late are needed again.
   void end_takes(const auto& matches);

@@ -67,6 +67,11 @@ void Supply::uncount(CellRun piece, Copy copy) {
   lower = lower | (CellSet(piece) & at_most_.at(generation));
 }
 
+const Supply::Taker* Supply::find(SessionId session) const {
+  const auto found = std::ranges::find(takers_, session, &Taker::session);
+  return found == takers_.end() ? nullptr : &*found;
+}
+
 Supply::Taker* Supply::find(SessionId session) {
   const auto found = std::ranges::find(takers_, session, &Taker::session);
   return found == takers_.end() ? nullptr : &*found;
@@ -149,7 +154,12 @@ unsigned Supply::far_step(const CellSet& need, Cell end) const {
 std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& need) const {
   const auto first = need.first_in(cells());
   if (!first) return std::nullopt;
-  if (taker.has_overdue && (need & taker.overdue).first_in(cells())) return Rank{Urgency::overdue};
+  if (const CellSet overdue = taker.has_overdue ? need & taker.overdue : CellSet();
+      overdue.first_in(cells())) {
+    // If second copies went before all first ones, a busy source would end up sending everything.
+    return overdue.first_in(at_most_.front()) ? Rank{Urgency::overdue}
+                                              : Rank{Urgency::awaited, first_copy};
+  }
   const TakerLink& link = *taker.link;
   const bool is_awaited = *first < taker.awaited_end;
   // A taker that lags awaits only common cells, but must not lose each turn for that.
@@ -193,7 +203,8 @@ std::optional<Supply::Choice> Supply::choose(TimePoint now, TimePoint& ready_at)
       if (!for_zone) for_zone = reserved();
       rank = rank_of(taker, allowed(taker, *for_zone));
     }
-    if (rank && (!best || *rank < best->rank)) best = {*rank, index, taker.need_count};
+    if (rank && (!best || *rank < best->rank))
+      best = {*rank, index, taker.link->offered_at, taker.need_count, taker.has_overdue};
   }
   return best;
 }
@@ -250,7 +261,7 @@ Supply::Offer Supply::offer(const Choice& choice) {
   offer.message.cells = allowed(taker, taker.link->is_far ? reserved() : CellSet()) & cells();
   if (taker.has_verified_only) offer.message.verified = offer.message.cells & taker.verified_only;
   CellSet urgent = offer.message.cells;
-  if (choice.rank.urgency == Urgency::overdue) {
+  if (taker.has_overdue && urgent.first_in(taker.overdue)) {
     urgent = urgent & taker.overdue;
   } else if (urgent.first_from() < taker.awaited_end) {
     const CellSet awaited({0, taker.awaited_end});
@@ -268,8 +279,8 @@ bool Supply::is_needed() const {
 }
 
 bool Supply::wants_verified(SessionId session, CellRun piece) const {
-  const auto taker = std::ranges::find(takers_, session, &Taker::session);
-  return taker != takers_.end() && taker->verified_only.overlaps(piece);
+  const Taker* taker = find(session);
+  return taker != nullptr && taker->verified_only.overlaps(piece);
 }
 
 void Supply::check_invariants() const {

@@ -8,7 +8,6 @@
 #include <array>
 #include <compare>
 #include <optional>
-#include <tuple>
 #include <vector>
 
 namespace waggle::transfer {
@@ -23,6 +22,7 @@ struct TakerLink {
   std::uint32_t piece_cells = 1;  ///< of its last offer
   unsigned full_count = 0;        ///< times in a row that it had no room
   TimePoint full_until{};
+  TimePoint offered_at{};
   std::uint8_t load = 0;  ///< of its last answer; see TakeMessage
 
   /// More offers would only queue up behind those that it has yet to answer.
@@ -45,13 +45,9 @@ class Supply {
   struct Choice {
     Rank rank;
     std::size_t taker = 0;
+    TimePoint offered_at{};  ///< of that taker
     std::uint64_t need_count = 0;
-
-    /// Among blobs. If they took turns, they would all end together, and the uplinks would idle
-    /// until the clients have asked for the next ones.
-    [[nodiscard]] bool goes_before(const Choice& other) const {
-      return std::tie(rank, need_count) < std::tie(other.rank, other.need_count);
-    }
+    bool is_overdue = false;
   };
   /// Where a piece is sent: within the zone, out of it, or to a node that passes little on.
   enum class Copy : std::uint8_t { near, far, slow };
@@ -103,6 +99,7 @@ class Supply {
   };
 
   [[nodiscard]] Taker* find(SessionId session);
+  [[nodiscard]] const Taker* find(SessionId session) const;
   [[nodiscard]] Generation generation_of(Cell cell) const;
   /// Unsent cells that a taker of this zone would take.
   [[nodiscard]] CellSet reserved() const;

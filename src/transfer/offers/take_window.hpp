@@ -29,9 +29,12 @@ class TakeWindow {
   void arrived(TimePoint now, TimePoint taken, Duration length, bool is_late);
   /// How much of the recent time the link has carried pieces: 0 to 1.
   [[nodiscard]] double busy_share(TimePoint now) const;
-  /// A reader has waited for very long, so cells that are not overdue get only a small part.
+  /// A reader has waited for very long. While the link is full, cells that are not overdue get only
+  /// a small part.
   void reserve(TimePoint until) { reserved_until_ = until; }
-  [[nodiscard]] bool is_reserved(TimePoint now) const { return now < reserved_until_; }
+  [[nodiscard]] bool is_reserved(TimePoint now) const {
+    return now < reserved_until_ && busy_share(now) > 0.75;
+  }
   /// In ticks of Duration.
   [[nodiscard]] std::uint64_t open() const { return open_.count(); }
 

@@ -4,6 +4,7 @@
 #include "transfer/offers/link_rates.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 namespace {
@@ -11,14 +12,17 @@ namespace {
 /// So far ahead of its readers a node leases imports. With less, the zones' importers all wait for
 /// the same cells, and cannot exchange any.
 constexpr std::uint64_t import_lead_pieces = 192;
+/// The chunks after an overdue one would probably have to wait as long.
+constexpr std::uint32_t overdue_lead_chunks = 3;
 
 }  // namespace
 
-// Slow nodes have a scope of their own, so that no faster node waits for their imports.
-Leases::Blob ZoneImports::leased_blob() const {
+// Slow nodes have scopes of their own, so that no faster node waits for their imports.
+Leases::Blob ZoneImports::leased_blob(Scope scope) const {
   const std::uint64_t zone = mix_seed(node_.view().zone(node_.id()));
+  const std::uint64_t slow = candidates_.board().own().is_slow ? 1 : 0;
   return {blob_.tag(), blob_.key().digest,
-          mix_seed(zone + (candidates_.board().own().is_slow ? 1 : 0))};
+          mix_seed(zone + slow + (scope == Scope::overdue ? 2 : 0))};
 }
 
 void ZoneImports::for_each_run(const CellSet& cells, const auto& visit) const {
@@ -48,13 +52,29 @@ void ZoneImports::review_holders(TimePoint now, const PeerSet& peers) {
   }
 }
 
-bool ZoneImports::update(TimePoint now) {
-  is_waiting_ = false;
-  if (!candidates_.has_zones()) return false;
+void ZoneImports::acquire(TimePoint now, Scope scope, const CellSet& cells, CellSet& held) {
+  const Leases::Blob blob = leased_blob(scope);
+  for_each_run(cells, [&](ChunkRun run) {
+    while (run.first < run.end && leases_.is_denied(blob.scoped_tag(), run.first)) ++run.first;
+    const auto granted = run.first < run.end ? leases_.acquire(now, blob, run) : std::nullopt;
+    is_waiting_ = is_waiting_ || granted != run;
+    if (!granted) return;
+    leases_.keep(now, blob, *granted);
+    held.add(cells_of(blob_.layout(), granted->first, granted->end));
+  });
+}
+
+void ZoneImports::release(TimePoint now, Scope scope, const CellSet& cells, CellSet& held) {
+  for_each_run(cells, [&](ChunkRun run) {
+    leases_.release(now, leased_blob(scope), run);
+    held.remove(cells_of(blob_.layout(), run.first, run.end));
+  });
+}
+
+void ZoneImports::lease_next(TimePoint now) {
   const BlobLayout& layout = blob_.layout();
-  const CellSet before = leased_;
   for_each_run(demand_.fetching() - fetched_,
-               [&](ChunkRun run) { leases_.keep(now, leased_blob(), run); });
+               [&](ChunkRun run) { leases_.keep(now, leased_blob(Scope::regular), run); });
   fetched_ = demand_.fetching();
   const CellSet need =
       has_far_holder_ ? demand_.need() : demand_.need() & (peer_cells_.near() | peer_cells_.far());
@@ -63,28 +83,39 @@ bool ZoneImports::update(TimePoint now) {
       layout.chunk_bytes() / cell_bytes);
   // Earlier cells may have appeared since a lease began, and the zone should not wait for those.
   const CellSet distant = demand_.need() & CellSet({need.after(3 * lead), cells_max});
-  const CellSet unwanted = (leased_ - demand_.wanted() - demand_.secured()) | (leased_ & distant);
-  for_each_run(unwanted, [&](ChunkRun run) {
-    leases_.release(now, leased_blob(), run);
-    leased_.remove(cells_of(layout, run.first, run.end));
-  });
-  if (has_near_holder_) return leased_ != before;
-
-  CellSet abroad =
-      (has_far_holder_ ? need : need & peer_cells_.far()) - peer_cells_.near() - leased_;
+  const CellSet unwanted = regular_ - demand_.wanted() - demand_.secured();
+  release(now, Scope::regular, unwanted | (regular_ & distant), regular_);
+  if (has_near_holder_) return;
+  const CellSet abroad =
+      (has_far_holder_ ? need : need & peer_cells_.far()) - peer_cells_.near() - regular_;
   // Cells that the zone has are counted too: while they keep the link busy, nothing is imported.
-  if (abroad.first_from().value_or(cells_max) >= need.after(lead)) return leased_ != before;
-  abroad = abroad & CellSet({0, need.after(2 * lead)});
-  for_each_run(abroad, [&](ChunkRun run) {
-    while (run.first < run.end && leases_.is_denied(leased_blob().scoped_tag(), run.first))
-      ++run.first;
-    const auto granted =
-        run.first < run.end ? leases_.acquire(now, leased_blob(), run) : std::nullopt;
-    is_waiting_ = is_waiting_ || granted != run;
-    if (!granted) return;
-    leases_.keep(now, leased_blob(), *granted);
-    leased_.add(cells_of(layout, granted->first, granted->end));
+  if (abroad.first_from().value_or(cells_max) >= need.after(lead)) return;
+  acquire(now, Scope::regular, abroad & CellSet({0, need.after(2 * lead)}), regular_);
+}
+
+// If each node that waits imported the chunk itself, a narrow uplink would fill with duplicates.
+void ZoneImports::lease_overdue(TimePoint now) {
+  CellSet done = overdue_ - demand_.wanted() - demand_.secured();
+  for_each_run(overdue_, [&](ChunkRun run) {
+    for (std::uint32_t chunk = run.first; chunk < run.end; ++chunk) {
+      if (blob_.has(ChunkIndex{chunk})) done.add(cells_of(blob_.layout(), chunk, chunk + 1));
+    }
   });
+  release(now, Scope::overdue, done, overdue_);
+  CellSet overdue;
+  for_each_run(demand_.overdue() & demand_.need(), [&](ChunkRun run) {
+    overdue.add(cells_of(blob_.layout(), run.first, run.end + overdue_lead_chunks));
+  });
+  overdue = (overdue & demand_.need()) - regular_ - overdue_;
+  acquire(now, Scope::overdue, has_far_holder_ ? overdue : overdue & peer_cells_.far(), overdue_);
+}
+
+bool ZoneImports::update(TimePoint now) {
+  is_waiting_ = false;
+  if (!candidates_.has_zones()) return false;
+  lease_next(now);
+  if (!overdue_.empty() || !demand_.overdue().empty()) lease_overdue(now);
+  const CellSet before = std::exchange(leased_, regular_ | overdue_);
   return leased_ != before;
 }
 

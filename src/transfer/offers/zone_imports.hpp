@@ -25,14 +25,22 @@ class ZoneImports {
   bool update(TimePoint now);
   /// Due after the holders have changed.
   void review_holders(TimePoint now, const PeerSet& peers);
-  void reset() { leased_ = fetched_ = {}; }
+  void reset() { regular_ = overdue_ = leased_ = fetched_ = {}; }
 
   [[nodiscard]] const CellSet& leased() const { return leased_; }
   /// True if a lease is asked for or denied, so that update() is due after a lease message.
   [[nodiscard]] bool is_waiting() const { return is_waiting_; }
 
  private:
-  [[nodiscard]] Leases::Blob leased_blob() const;
+  /// A chunk that is overdue may have a second importer in the zone.
+  enum class Scope : std::uint8_t { regular, overdue };
+
+  [[nodiscard]] Leases::Blob leased_blob(Scope scope) const;
+  /// Both work on whole chunks, and keep `held` up to date.
+  void acquire(TimePoint now, Scope scope, const CellSet& cells, CellSet& held);
+  void release(TimePoint now, Scope scope, const CellSet& cells, CellSet& held);
+  void lease_next(TimePoint now);
+  void lease_overdue(TimePoint now);
   /// Calls `visit` with the chunks of these cells, in runs that fit a lease.
   void for_each_run(const CellSet& cells, const auto& visit) const;
 
@@ -43,7 +51,8 @@ class ZoneImports {
   const Demand& demand_;
   Leases& leases_;
 
-  CellSet leased_;
+  CellSet regular_, overdue_;  ///< by scope
+  CellSet leased_;             ///< in either
   CellSet fetched_;  ///< from the origin; they are leased so that nobody imports them again
   bool has_near_holder_ = false, has_far_holder_ = false;
   bool is_waiting_ = false;

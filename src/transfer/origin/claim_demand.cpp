@@ -53,7 +53,8 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   // A WANT that was sent stays current without readers too, while the swarm lingers or the blob is
   // being committed. Otherwise the next node would fetch again what is here.
   if (!held_.has_want() && readers_.empty() && held_.owned().empty()) return;
-  const bool is_small = blob_.layout().chunk_count() == 1;
+  // A sender of offers expects its takers to pass cells on, so they must learn of each other.
+  const bool is_small = blob_.layout().chunk_count() == 1 && !blob_.may_offer();
   if (!held_.has_want() && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
   // This node would decline the grant, but learns from it that no other node is fetching.

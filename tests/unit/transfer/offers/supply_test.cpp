@@ -97,6 +97,15 @@ TEST_SUITE("transfer/supply") {
     CHECK(next().message.rarest.front().cells == CellRun{900, 901});
   }
 
+  TEST_CASE_FIXTURE(SupplyRig, "an unsent cell goes before another taker's second copy") {
+    supply.remove({0, 900});
+    supply.add({0, 900}, 1);
+    second_link.load = 12;
+    need(first, {0, 100});
+    need(second, {0, 1000});
+    CHECK(next().message.rarest.front().cells == CellRun{900, 901});
+  }
+
   TEST_CASE_FIXTURE(SupplyRig, "a taker that had no room gets one offer at a time") {
     need(first, {0, 10});
     first_link.full_count = first_link.unanswered = 1;

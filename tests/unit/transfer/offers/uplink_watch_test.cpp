@@ -34,14 +34,17 @@ TEST_SUITE("transfer/uplink_watch") {
     CHECK_FALSE(watch.take_rate());
   }
 
-  TEST_CASE_FIXTURE(UplinkRig, "one slow connection says nothing about the uplink") {
+  TEST_CASE_FIXTURE(UplinkRig, "one slow connection gives no rate, but calls for a test") {
     send(1, long_wait);
     CHECK_FALSE(watch.take_rate());
+    CHECK(watch.take_doubt());
+    CHECK_FALSE(watch.take_doubt());
   }
 
   TEST_CASE_FIXTURE(UplinkRig, "takers that are known to be slow say nothing about the uplink") {
     send(3, long_wait, false);
     CHECK_FALSE(watch.take_rate());
+    CHECK_FALSE(watch.take_doubt());
   }
 
   TEST_CASE_FIXTURE(UplinkRig, "a piece that leaves in time clears the uplink") {
