@@ -86,6 +86,16 @@ void check_faults(std::uint64_t seed, Duration limit) {
   }
 }
 
+/// Five nodes at 10 Gb/s read 1 GiB, which is more than their buffers hold.
+sim::JobPlan large_job() {
+  constexpr double rate = 1.25e9;
+  auto plan = offers_job({});
+  plan.blob_bytes = 1024 * MiB;
+  plan.healthy_rate = plan.origin_rate = rate;
+  plan.nodes.assign(5, {.rate = rate, .ranges = {{0, plan.blob_bytes}}});
+  return plan;
+}
+
 }  // namespace
 
 TEST_SUITE("scenario/offers") {
@@ -193,6 +203,48 @@ TEST_SUITE("scenario/offers") {
       plan.nodes.push_back(node);
     }
     CHECK(check_job(plan, 1.2).crossing_bytes <= job_bytes / 10);
+  }
+
+  TEST_CASE("a zone whose readers are all overdue imports at most two copies") {
+    auto plan = offers_job({});
+    plan.nodes.assign(8, {.rate = link_rate, .is_holder = true});
+    plan.blob_bytes = 4 * MiB;
+    plan.zone_count = 2;
+    plan.uplink_rate = link_rate / 60;
+    const sim::JobNode reader{
+        .zone = 1, .rate = link_rate, .ranges = {{0, plan.blob_bytes}}, .is_keyless = true};
+    plan.nodes.insert(plan.nodes.end(), 24, reader);
+    CHECK(check_ends(plan).crossing_bytes <= 2 * plan.blob_bytes);
+  }
+
+  TEST_CASE("takers of files of one chunk pass them on") {
+    auto plan = offers_job({{.rate = link_rate, .is_holder = true}});
+    plan.nodes.insert(plan.nodes.end(), 8, whole_reader());
+    plan.cut_into(40, 16);
+    CHECK(check_ends(plan).nodes.front().sent_bytes <= 3 * job_bytes);
+  }
+
+  TEST_CASE("late prefetches complete the chunks that fill their memory") {
+    auto plan = large_job();
+    plan.nodes.front() = {.rate = plan.healthy_rate, .is_holder = true};
+    for (int i = 1; i < 5; ++i) {
+      plan.nodes.at(i).start = (i - 1) * 250ms;
+      plan.nodes.at(i).is_prefetch = plan.nodes.at(i).is_keyless = true;
+    }
+    check_job(plan, 1.5);
+  }
+
+  TEST_CASE("a node that has every chunk does not wait for a frozen node's proof") {
+    auto plan = sim::JobPlan::draw(20219, {.nodes = 4,
+                                           .mib = 1024,
+                                           .mbit = 10000,
+                                           .holders = 0,
+                                           .slow = 0,
+                                           .pattern = sim::ReadPattern::whole,
+                                           .is_wide = true});
+    plan.uses_offers = true;
+    plan.draw_faults();
+    check_job(plan, 6);
   }
 
   TEST_CASE("a node that overstates its rate does not send each cell to every taker") {

@@ -16,7 +16,8 @@ namespace {
 constexpr Duration offer_sweep_period = std::chrono::seconds(5);
 /// A taker without room gets no offer for two of its pieces' time. That doubles up to this power.
 constexpr unsigned full_count_max = 4;
-/// The taker's stated rate may be far too low.
+/// Stated rates may be far too low, so a taker counts as at most so many times slower.
+constexpr int slowness_max = 12;
 constexpr Duration full_pause_max = std::chrono::milliseconds(500);
 /// A taker is neglected if it has had no offer for twice as long as another, and this much more.
 constexpr Duration neglect_time = std::chrono::milliseconds(5);
@@ -102,8 +103,9 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   } else if (link->full_until <= now) {
     const NodeStatus& taker = board_.of(out_.sessions().find(session)->peer);
     link->full_count = std::min(link->full_count + 1, full_count_max);
-    const Duration pause = link_time(taker, link->piece_cells) * (1U << link->full_count);
-    link->full_until = now + std::min(pause, full_pause_max);
+    const Duration piece_time = std::min(link_time(taker, link->piece_cells),
+                                         slowness_max * link_time(board_.own(), link->piece_cells));
+    link->full_until = now + std::min(piece_time * (1U << link->full_count), full_pause_max);
   }
   if (was_held && !link->is_held()) wake_all();
   const auto offer = std::ranges::find(open_, message.serial, &OpenOffer::serial);

@@ -33,6 +33,8 @@ std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
   const Duration silence = now - progress_.last();
   if (upstream_.failures() >= tuning_.origin_down_failures && silence >= tuning_.after / 2)
     origins_.mark_down(now, origin);
+  // Only the hash is missing, which can take longer than any timeout and needs no source.
+  if (blob_.size() && blob_.have().all() && !blob_.is_provisional()) return std::nullopt;
   const bool is_paused_long = upstream_.paused_until() - now >= tuning_.after;
   const bool is_down = upstream_.failures() > 0 && origins_.was_down(now, origin, progress_.last());
   const bool is_origin_closed = upstream_.is_denied() || is_paused_long || is_down;

@@ -309,6 +309,7 @@ SwarmWorldConfig JobPlan::world_config() const {
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
     if (nodes[i].is_keyless) config.keyless.insert(i);
+    if (nodes[i].is_prefetch) config.prefetchers.insert(i);
   }
   if (link_delay) {
     config.link.delay = *link_delay;

@@ -57,6 +57,7 @@ struct JobNode {
   std::optional<Duration> freezes_at{}, corrupts_at{};
   std::optional<Duration> slows_at{};  ///< then both its rates fall to `later_rate`
   double later_rate = 0;
+  bool is_prefetch = false;
 
   /// False if its own reads need not end.
   [[nodiscard]] bool is_sound() const {

@@ -163,6 +163,8 @@ void SwarmNode::open(const Blob& blob, std::optional<BlobRange> range,
   if (range && !is_lazy) exchange_.expect_ranges(*swarm);
   exchange_.add_reader(now(), *swarm, read.reader, read.position, is_lazy,
                        read.is_sparse ? read.range.end : 0);
+  if (world_.config_.prefetchers.contains(index_))
+    exchange_.set_prefetch(*swarm, read.reader, true);
   pump();
   if (ready_.contains(*swarm)) reader_moves(*swarm);
 }

@@ -60,6 +60,7 @@ struct SwarmWorldConfig {
   /// token is another one.
   bool is_private = false;
   std::set<NodeIndex> keyless{};                        ///< get no token
+  std::set<NodeIndex> prefetchers{};                    ///< all their reads are prefetches
   Duration first_byte = std::chrono::milliseconds(20);  ///< of the origin
   Duration news = std::chrono::milliseconds(75);        ///< from a commit until all know the holder
   Duration deaths = std::chrono::seconds(10);           ///< from a crash until all know

@@ -236,6 +236,16 @@ TEST_SUITE("transfer/failure_detector") {
     CHECK(failures.check_progress(rig.now + 8s) == SwarmError::not_found);
   }
 
+  TEST_CASE("a refused node that has every chunk waits for its hash") {
+    SwarmRig rig;
+    rig.state.upstream.mark_unauthorized();
+    for (std::uint32_t i = 1; i < rig.state.blob.layout().chunk_count(); ++i)
+      rig.state.blob.add_chunk(ChunkIndex{i}, ChunkSource::peer);
+    CHECK(rig.control.failures.check_progress(rig.now + 1min) == SwarmError::unauthorized);
+    rig.state.blob.add_chunk(ChunkIndex{0}, ChunkSource::peer);
+    CHECK(!rig.control.failures.check_progress(rig.now + 1min));
+  }
+
   TEST_CASE("a refused node is locked out only if no running request covers its reader") {
     SwarmRig rig;
     FailureDetector& failures = rig.control.failures;
