@@ -111,9 +111,9 @@ class Supply {
   /// @pre such a cell is here
   [[nodiscard]] unsigned near_step(const CellSet& need, Cell end) const;
   [[nodiscard]] unsigned far_step(const CellSet& need, Cell end) const;
-  /// The pieces of `cells` that the taker should get first.
   /// Where the pieces for a taker in another zone begin. @pre `cells` is not empty
   [[nodiscard]] Cell export_start(const Taker& taker, const CellSet& cells) const;
+  /// The pieces of `cells` that the taker should get first.
   [[nodiscard]] std::vector<OfferedPiece> rarest_of(const Taker& taker, CellSet cells) const;
 
   /// By generation: the cells of that or a lower one.
