@@ -1,7 +1,9 @@
 """The network of a job: hosts below leaf switches, the origin at the spine, and the byte counters of all links."""
 
+import contextlib
 import dataclasses
 import time
+from collections.abc import Iterator
 from typing import Any
 
 from peers.swarm.lab import Lab
@@ -32,17 +34,34 @@ class Traffic:
 
 class Fabric:
     def __init__(self, scratch: Scratch, row: Row, queue_ms: int, origin_mbit: int) -> None:
-        self.lab = Lab(scratch, row.nodes, row.mbit, origin_mbit or row.mbit, queue_ms)
+        self.lab = Lab(scratch, row.nodes + row.idle, row.mbit, origin_mbit or row.mbit, queue_ms)
         self._switches, hosts = self.lab.lan.switches, self.lab.hosts
         if not origin_mbit:
             self.lab.origin.unshape()
-        for host, share in zip(hosts[row.holders:], row.rates, strict=False):
+        shares = [*zip(hosts, row.holder_rates, strict=False), *zip(hosts[row.holders:], row.rates, strict=False)]
+        self._slow_hosts, self._mbit = [(host, share) for host, share in shares if share != 1], row.mbit
+        for host, share in self._slow_hosts:
             self.lab.slow_down(host, share * row.mbit)
+        import os  # TEMP
+        for h in hosts if os.environ.get("WIN") else []:  # TEMP
+            h.ip("route", "add", "10.9.1.1/32", "dev", "eth0", "window", os.environ["WIN"])  # TEMP
         if row.loss_percent:
             self._lose_packets(hosts[row.holders], row.loss_percent)
         self.zone_of = {host: "" for host in hosts}
-        self._spine_ports = [self._add_leaf(f"leaf{zone}", hosts[zone::row.zones], row.uplink * row.mbit, queue_ms)
+        members = [[host for node, host in enumerate(hosts) if row.zone_of(node) == zone] for zone in range(row.zones)]
+        self._spine_ports = [self._add_leaf(f"leaf{zone}", members[zone], row.uplink * row.mbit, queue_ms)
                              for zone in range(row.zones) if row.zones > 1]
+
+    @contextlib.contextmanager
+    def equal_links(self) -> Iterator[None]:
+        """Gives the slow hosts the usual rate for a while."""
+        for host, _ in self._slow_hosts:
+            self.lab.slow_down(host, self._mbit)
+        try:
+            yield
+        finally:
+            for host, share in self._slow_hosts:
+                self.lab.slow_down(host, share * self._mbit)
 
     def _add_leaf(self, leaf: str, hosts: list[Any], uplink_mbit: float, queue_ms: int) -> str:
         """Moves the hosts to a new switch. Returns the spine's end of its uplink."""

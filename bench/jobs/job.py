@@ -24,35 +24,37 @@ Figures = dict[str, Any]  # numbers, and lists with a number for each node
 
 class Job:
     def __init__(self, rack: Rack, row: Row, files: list[Blob] | None = None) -> None:
-        self._rack, self._row, self._size = rack, row, row.mib * MIB
+        self._rack, self._row, self._size = rack, row, sum(row.sizes) or row.mib * MIB
         count = row.files or self._size // SMALL_FILE_BYTES
-        self.files = files or rack.make_files(row.source, [self._size // count] * count)
+        self.files = files or rack.make_files(row.source, list(row.sizes) or [self._size // count] * count)
         if row.source == "publication":
             for number, file in enumerate(self.files):
                 os.link(file.path, f"{rack.scratch.dir('published')}/{number}")
         else:
             {"hub": rack.serve_model, "s3": rack.serve_objects}.get(row.source, rack.serve_blobs)(self.files)
-        self.readers, self._hosts = Readers(rack, row, self.files), rack.hosts[row.holders:]
+        self.readers, self._hosts = Readers(rack, row, self.files), rack.hosts[row.holders:row.nodes]
         ranks = range(len(self._hosts))
         self._wanted = [sum(len(span) for _, span in self.readers.reads(rank, len(ranks))) for rank in ranks]
         if not all(self._wanted):
             raise RuntimeError("a reader has nothing to read; raise --mib")
         self.bound = max(self._wanted) / min(rack.rate, row.cap or rack.rate)
         gap = row.start_gap + row.start_spread * self.bound / max(1, len(ranks) - 1)
-        self._starts = [rank * gap + (row.head_start if rank else 0) for rank in ranks]
+        self._starts = list(row.starts) or [rank * gap + (row.head_start if rank else 0) for rank in ranks]
+        self._bounds = row.bounds or [wanted / rack.rate if row.has_own_bounds else self.bound for wanted in self._wanted]
 
     def _time_figures(self, times: list[float]) -> Figures:
         healthy = [rank for rank in range(len(times)) if self._row.is_healthy(rank)] or range(len(times))
         seconds = max(self._starts[rank] + times[rank] for rank in healthy) - max(self._starts)
-        return {"seconds": seconds, "time": seconds / self.bound, "slowest": max(times[rank] for rank in healthy) / self.bound,
-                "node_seconds": times}
+        ratios = [times[rank] / self._bounds[rank] for rank in healthy if self._bounds[rank]]
+        return {"seconds": seconds, "time": seconds / self.bound, "slowest": max(ratios, default=0), "node_seconds": times,
+                "healthy_ratios": ratios}
 
     def _byte_figures(self, traffic: Traffic) -> Figures:
         holders = self._row.holders
-        readers = list(zip(traffic.received[holders:], self._wanted, strict=True))
+        readers = list(zip(traffic.received[holders:self._row.nodes], self._wanted, strict=True))
         figures = {"copies": traffic.from_origin / self._size, "received": max(got / wanted for got, wanted in readers),
-                   "node_received_mib": [count / MIB for count in traffic.received],
-                   "node_sent_mib": [count / MIB for count in traffic.sent]}
+                   "node_received_mib": [count / MIB for count in traffic.received[:self._row.nodes]],
+                   "node_sent_mib": [count / MIB for count in traffic.sent[:self._row.nodes]]}
         if partial := [got for got, wanted in readers if wanted < sum(file.size for file in self.files)]:
             figures["partial_mib"] = max(partial) / MIB
         if holders:
@@ -95,7 +97,7 @@ class Job:
         return self._measure(run, [])
 
     def _fill(self, holders: list[Any]) -> None:
-        row = dataclasses.replace(self._row, client="curl", pattern=whole)
+        row = dataclasses.replace(self._row, client="curl", pattern=whole, hurries_slow=False)
         if row.source == "publication":
             waggle(holders[0], "publish", self._rack.scratch.dir("published"), PUBLISHED)
         for holder in holders:

@@ -19,6 +19,7 @@ from lab import Scratch, programs_of, warm_memory  # puts the harness on the pat
 
 # isort: split
 from calibration import calibrated_mbit
+from drawn import drawn_row, summarise_seeds
 from job import Figures, Job
 from patterns import MIB
 from publications import publish_tree, publish_versions
@@ -28,7 +29,7 @@ from summary import compared_as, medians_of, summarise
 
 from harness.nodes.cluster import merged
 
-ROW_OPTIONS = ("nodes", "holders", "mib", "mbit", "rates", "zones", "uplink", "start_gap", "at_once")
+ROW_OPTIONS = ("nodes", "holders", "mib", "mbit", "rates", "zones", "uplink", "start_gap", "at_once", "hurries_slow")
 
 
 def in_new_cluster(rack: Rack, measure: Callable[[list[Any]], Figures]) -> Figures:
@@ -90,8 +91,8 @@ def configured(name: str, options: argparse.Namespace) -> Row:
                    config=merged(merged(row.config, cap), options.config))
 
 
-def run_row(name: str, origin_mbit: int, options: argparse.Namespace) -> None:
-    row = configured(name, options)
+def run_row(name: str, row: Row, origin_mbit: int, options: argparse.Namespace) -> list[Figures]:
+    """Returns the figures of each build."""
     runs: list[list[Figures]] = [[] for _ in options.build]
     references: Figures = {}
     with warm_memory((2 * row.nodes + 4) * row.mib * MIB), Scratch(keep_logs_in="build/bench-logs") as scratch:
@@ -108,11 +109,24 @@ def run_row(name: str, origin_mbit: int, options: argparse.Namespace) -> None:
         if job and not options.no_direct:
             for prefix, measure in (("direct", job.direct), ("chain", job.chain)):
                 references |= compared_as(prefix, medians_of([measure() for _ in range(options.direct_runs)]))
+    figures = []
     for build, results in zip(options.build, runs, strict=True):
         given = {**vars(options), "nodes": row.nodes, "mbit": row.mbit, "mib": row.mib, "origin_mbit": origin_mbit,
                  "build": build}
-        params = {key: value for key, value in given.items() if value and key not in ("rows", "keep")}
-        summarise(name, row, params, results, references)
+        params = {key: value for key, value in given.items() if value and key not in ("rows", "seeds", "keep")}
+        figures.append(summarise(name, row, params, results, references))
+    return figures
+
+
+def run_seed(seed: int, options: argparse.Namespace) -> list[Figures]:
+    row, origin_mbit = drawn_row(seed, options.mib, options.mbit)
+    return run_row(f"seed-{seed}", replace(row, config=options.config, hurries_slow=bool(options.hurries_slow)), origin_mbit,
+                   options)
+
+
+def seeds(text: str) -> range:
+    first, _, last = text.partition("-")
+    return range(int(first), int(last or first) + 1)
 
 
 def rates(text: str) -> list[int]:
@@ -132,6 +146,8 @@ def shares(text: str) -> tuple[float, ...]:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("rows", nargs="*", metavar="ROW", help=f"a name, or a pattern as 'cap-*'; default: {', '.join(WHOLE)}")
+    parser.add_argument("--seeds", type=seeds, default=range(0), metavar="FIRST[-LAST]",
+                        help="also run the jobs that `sim_jobs --wide --nodes-max=16` draws, with 48 MiB at 40 Mb/s")
     parser.add_argument("--list", action="store_true", help="print the rows with their goals")
     parser.add_argument("--origin-mbit", type=rates, default=[0], metavar="MBIT,...",
                         help="of the origin's link; each row runs at each rate. Default: 0, which is unlimited")
@@ -157,6 +173,8 @@ def parse_options() -> argparse.Namespace:
     group.add_argument("--uplink", type=float, metavar="SHARE", help="of each leaf, as a multiple of --mbit; 0 is unlimited")
     group.add_argument("--start-gap", type=float, metavar="SECONDS", help="from one reader's start to the next one's")
     group.add_argument("--at-once", type=int, help="requests of each curl")
+    group.add_argument("--hurry-slow", dest="hurries_slow", action="store_true", default=None,
+                       help="give slow links the full rate once the healthy readers are done, which shortens a run")
     options = parser.parse_args()
     if unknown := [pattern for pattern in options.rows if not fnmatch.filter(ROWS, pattern)]:
         parser.error(f"no row is called {', '.join(unknown)}; see --list")
@@ -173,14 +191,26 @@ def main() -> None:
         for name in options.rows or ROWS:
             print(f"{name:30}", ", ".join(f"{key} <= {limit}" for key, limit in ROWS[name].goals.items() if limit))
         return
+
+    def attempt(name: str, run: Callable[[], list[Figures]]) -> list[Figures]:
+        nonlocal has_failed
+        try:
+            return run()
+        except (RuntimeError, AssertionError) as error:
+            print(f"{name} failed: {error}", file=sys.stderr)
+            has_failed = True
+            return []
+
+    def run_named(name: str, origin_mbit: int) -> list[Figures]:
+        return run_row(name, configured(name, options), origin_mbit, options)
+
     with programs_of(options.build[0]):
-        for name in options.rows or WHOLE:
+        for name in options.rows or ([] if options.seeds else WHOLE):
             for origin_mbit in options.origin_mbit:
-                try:
-                    run_row(name, origin_mbit, options)
-                except (RuntimeError, AssertionError) as error:
-                    print(f"{name} failed: {error}", file=sys.stderr)
-                    has_failed = True
+                attempt(name, functools.partial(run_named, name, origin_mbit))
+        drawn = [attempt(f"seed {seed}", functools.partial(run_seed, seed, options)) for seed in options.seeds]
+    for number, build in enumerate(options.build):
+        summarise_seeds({"seeds": len(options.seeds), "build": build}, [figures[number] for figures in drawn if figures])
     sys.exit(has_failed)
 
 

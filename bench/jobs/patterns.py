@@ -20,6 +20,11 @@ def parts_of(part_bytes: int) -> Pattern:
     return lambda size, _rank, _ranks: _cut(range(size), part_bytes)
 
 
+def parts_and_a_quarter(size: int, rank: int, ranks: int) -> list[range]:
+    """In ranges of 4 MiB. The last rank reads only the third quarter of the file."""
+    return _cut(range(size // 2, size * 3 // 4) if rank == ranks - 1 else range(size), 4 * MIB)
+
+
 def interleaved(size: int, rank: int, ranks: int) -> list[range]:
     return _cut(range(size), MIB)[rank::ranks]
 

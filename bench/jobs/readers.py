@@ -126,7 +126,9 @@ class Readers:
             def run() -> list[float]:
                 for client, start in zip(running, starts or [0] * len(hosts), strict=True):
                     client.stdin.write(f"{start}\n".encode())
-                return [float(_next_line(client)) for client in running]
+                healthy = {rank: _next_line(client) for rank, client in enumerate(running) if self._row.is_healthy(rank)}
+                with self._rack.fabric.equal_links() if self._row.hurries_slow else contextlib.nullcontext():
+                    return [float(healthy.get(rank) or _next_line(client)) for rank, client in enumerate(running)]
 
             yield run
         for _, directory, reads in plans:

@@ -15,10 +15,12 @@ class Row:
     # The upper limit of each figure. The first figure is the row's value.
     goals: dict[str, float | None] = field(default_factory=lambda: {"time": 1.15, "copies_max": 1.05})
     mib: int = 288  # of all files; 0: what a link carries in BOUND_SECONDS
+    sizes: tuple[int, ...] = ()  # of each file in bytes, in place of `files` and `mib`
     versus: "Row | None" = None  # a job with the same files that takes turns with this one
 
     nodes: int = 7
     holders: int = 0  # the first nodes have the content beforehand; the others are the readers
+    idle: int = 0  # further members, which neither hold nor read
     config: dict[str, Any] = field(default_factory=dict)
     cap: int = 0  # transfer.max_download, or max_upload for an upload, in bytes per second
     is_paused: bool = False
@@ -30,16 +32,25 @@ class Row:
     start_gap: float = 0  # seconds from one reader's start to the next one's
     start_spread: float = 0  # from the first reader's start to the last one's, as a multiple of the bound
     head_start: float = 0  # seconds by which the first reader precedes the others
+    starts: tuple[float, ...] = ()  # of each reader in seconds, in place of the three above
+    has_own_bounds: bool = False  # a reader's bound follows from its own bytes, not from the most that one reads
+    bounds: tuple[float, ...] = ()  # of each reader in seconds, in place of that; 0 leaves the reader out
 
     mbit: int = 0  # 0: calibrated
     rates: tuple[float, ...] = ()  # of the first readers' links, as multiples of `mbit`
+    holder_rates: tuple[float, ...] = ()  # the same for the first holders
+    hurries_slow: bool = False  # slow links get the full rate once the healthy readers are done
     loss_percent: int = 0  # of the first reader's packets
     zones: int = 1  # node i is below leaf switch i % zones
+    node_zones: tuple[int, ...] = ()  # of the first nodes, in place of that
     uplink: float = 0  # of each leaf, as a multiple of `mbit`; 0: unlimited
 
     def is_healthy(self, rank: int) -> bool:
         is_slow = rank < len(self.rates) and self.rates[rank] < 1
         return not is_slow and not (rank == 0 and self.loss_percent)
+
+    def zone_of(self, node: int) -> int:
+        return self.node_zones[node] if node < len(self.node_zones) else node % self.zones
 
 
 BOUND_SECONDS, SMALL_FILE_BYTES = 12, 64 << 10
@@ -112,9 +123,12 @@ CAPS = {
 }
 
 _ZONES = replace(IMAGE, nodes=9, zones=3)
+_ROLLOUT = replace(_ZONES, nodes=12, start_spread=0.3, goals={"slowest": 1.35, "crossed": 2.3})
 _SLOW = replace(IMAGE, nodes=4, head_start=0.5, goals={"slowest": 1.5, "copies": 1.2})
 _CLUSTERS = {
-    "zones-cold": replace(_ZONES, goals={"crossed": 2.3}),
+    "zones-cold": replace(_ZONES, goals={"crossed": 2.3, "slowest": 1.25}),
+    "rollout-cold": _ROLLOUT,
+    "rollout-held": replace(_ROLLOUT, nodes=18, holders=1, idle=52, goals={"slowest": 1.4, "crossed": 2.3}),
     "zones-held": replace(_ZONES, holders=1, goals={"crossed": 2.3}),
     "zones-each-held": replace(_ZONES, holders=3, goals={"crossed": 0.2}),
     "zones-origin": replace(_ZONES, config={"transfer": {"cross_zone": "origin"}}, goals={"crossed": 0.05, "copies": 3.15}),
@@ -129,6 +143,11 @@ UNEVEN = {f"{name}-{kind}": replace(row, source=content.source, files=content.fi
                                     holders=row.holders or int(content is PUBLICATION))
           for name, row in _CLUSTERS.items()
           for kind, content in {"image": IMAGE, "model": MODEL, "s3": OBJECTS, "publication": PUBLICATION}.items()
-          if content is not PUBLICATION or name not in ("zones-cold", "zones-origin")}
+          if content is not PUBLICATION or name not in ("zones-cold", "zones-origin", "rollout-cold")}
 
-ROWS = WHOLE | RANGED | S3_READS | CAPS | UNEVEN
+_SLOW_RANGES = Row("hub", nodes=8, mib=48, mbit=40, at_once=4, rates=(0.1, 0.1), pattern=patterns.parts_and_a_quarter,
+                   starts=(0, 0.35, *[0.4] * 6), has_own_bounds=True, goals={"slowest": 1.6})
+SLOW_RANGES = {f"slow-ranges-{kind}": replace(_SLOW_RANGES, source=source)
+               for kind, source in {"image": "registry", "model": "hub", "s3": "s3"}.items()}
+
+ROWS = WHOLE | RANGED | S3_READS | CAPS | UNEVEN | SLOW_RANGES

@@ -30,8 +30,10 @@ def compared_as(prefix: str, figures: Figures) -> Figures:
     return {f"{prefix}_{key}": figures[key] for key in COMPARED if key in figures}
 
 
-def summarise(name: str, row: Row, params: dict[str, Any], runs: list[Figures], references: Figures) -> None:
-    """Prints the JSON line, and its main figures on stderr. `met` is left out while an unmeasured goal could change it."""
+def summarise(name: str, row: Row, params: dict[str, Any], runs: list[Figures], references: Figures) -> Figures:
+    """Prints the JSON line, and its main figures on stderr. Returns the figures.
+
+    `met` is left out while an unmeasured goal could change it."""
     figures, chief = medians_of(runs) | references, next(iter(row.goals))
     if chief not in figures:
         raise RuntimeError(f"with these options, the row has no figure `{chief}`")
@@ -48,3 +50,4 @@ def summarise(name: str, row: Row, params: dict[str, Any], runs: list[Figures], 
     shown = (f"{key} {figures[key]}" + (f" (MISSES {goals[key]})" if key in missed else "")
              for key in dict.fromkeys((*row.goals, *SHOWN)) if key in figures)
     print(f"{name} [{params.get('build', 'this build')}, {row.mbit} Mb/s]: {', '.join(shown)}", file=sys.stderr)
+    return figures

@@ -25,12 +25,11 @@ std::vector<std::string> split(const std::string& text) {
 [[noreturn]] void usage(const std::string& wrong, const std::vector<std::string>& known) {
   std::string names;
   for (const std::string& name : known) names += " " + name;
-  std::fprintf(
-      stderr,
-      "not understood: %s\n"
-      "--nodes=100,1000  --rows=A,B  --seed=N  --long  --hours=H  --pause-every=S  "
-      "--mib=M  --mbit=R  --core=US_PER_INPUT  --group=LOSS  --offers  --timeline; rows:%s\n",
-      wrong.c_str(), names.c_str());
+  std::fprintf(stderr,
+               "not understood: %s\n"
+               "--nodes=100,1000  --rows=A,B  --seed=N  --long  --hours=H  --pause-every=S  "
+               "--mib=M  --mbit=R  --core=US_PER_INPUT  --group=LOSS  --timeline; rows:%s\n",
+               wrong.c_str(), names.c_str());
   std::exit(2);
 }
 
@@ -54,8 +53,6 @@ bool set(SimOptions& options, const std::string& key, const std::string& value,
     options.seed = std::strtoull(value.c_str(), nullptr, 10);
   } else if (key == "long") {
     options.is_long = value != "0";
-  } else if (key == "offers") {
-    options.uses_offers = value != "0";
   } else if (key == "timeline") {
     options.has_timeline = value != "0";
   } else if (key == "hours") {

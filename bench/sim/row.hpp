@@ -26,7 +26,6 @@ struct SimOptions {
   std::optional<double> core;  ///< what one input costs their core threads [us]
   /// There the nodes have a multicast group, which loses this share of the datagrams at each.
   std::optional<double> group;
-  bool uses_offers = false;   ///< there the scheduler of transfer/offers replaces the relay
   bool has_timeline = false;  ///< their counts after each virtual second, on stderr
 };
 

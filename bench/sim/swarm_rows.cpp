@@ -40,7 +40,6 @@ struct Case {
   std::optional<double> connection_rate;
   double core_cost = 0;
   bool relays = true;
-  bool uses_offers = false;
   Duration spread{};
   bool kills = false;
   bool has_slow = false;
@@ -65,7 +64,6 @@ Case base_case(const char* name, const SimOptions& options, std::size_t nodes) {
   if (options.mbit) base.node_rate = base.origin_rate = *options.mbit * mbit;
   base.core_cost = options.core.value_or(input_microseconds);
   base.group_loss = options.group;
-  base.uses_offers = options.uses_offers;
   base.has_timeline = options.has_timeline;
   base.goal = nodes <= 8 ? 1.10 : nodes <= 16 ? 1.12 : 1.15;
   return base;
@@ -203,8 +201,7 @@ Outcome play(const Case& c, std::uint64_t seed) {
                          .group = c.group_loss.has_value(),
                          .group_loss = c.group_loss.value_or(0),
                          .is_private = c.is_private,
-                         .keyless = keyless,
-                         .uses_offers = c.uses_offers});
+                         .keyless = keyless});
   Outcome outcome;
   std::vector<sim::Blob> files;
   for (std::size_t f = 0; f < c.files; ++f)
@@ -303,7 +300,6 @@ void print_case(const Case& c, const SimOptions& options) {
                                    {"node_mbit", c.node_rate / mbit},
                                    {"relay", c.relays},
                                    {"seed", options.seed}};
-  if (c.uses_offers) params["offers"] = true;
   if (c.files > 1) params["files"] = c.files;
   if (c.connection_rate) params["connection_mbit"] = *c.connection_rate / mbit;
   params["core_us_per_input"] = c.core_cost;

@@ -153,14 +153,12 @@ inline constexpr std::uint64_t single_chunk_below = 1 * MiB;
 inline constexpr std::uint64_t extent_bytes = 16 * MiB;
 inline constexpr std::uint64_t extent_bytes_min = 4 * MiB;  ///< of the last ones of a large blob
 inline constexpr std::size_t chunks_per_blob_max = 1U << 20U;
-inline constexpr std::uint64_t block_bytes = 64 * KiB;        ///< unit of a pull request
-inline constexpr std::uint64_t relay_frame_bytes = 16 * KiB;  ///< passed on as it arrives
+inline constexpr std::uint64_t block_bytes = 64 * KiB;  ///< unit of a pull request
+inline constexpr std::uint64_t cell_bytes = 16 * KiB;   ///< unit of the scheduler
 /// Of a set of cells in a message. A download has a few dozen; the rest of a set is left out.
 inline constexpr std::size_t cell_spans_max = 4096;
-inline constexpr std::size_t relay_hops_max = 1023;  ///< that one stripe goes to: others pull
-inline constexpr std::size_t relay_evidence_max =
-    16;  ///< wrong relayed chunks that a swarm remembers: of further ones nobody is convicted
-inline constexpr std::size_t relay_early_crecs_max = 64;    ///< of chunks without a byte: dropped
+/// Wrong chunks whose senders a swarm remembers. Nobody is convicted of further ones.
+inline constexpr std::size_t blame_cases_max = 16;
 inline constexpr std::uint64_t held_tail_bytes = 64 * KiB;  ///< withheld until the digest is proven
 inline constexpr std::uint64_t manifest_bytes_max =
     4 * MiB;  ///< larger manifests are refused (OCI 4 MiB)
@@ -214,9 +212,9 @@ inline constexpr std::size_t swarms_max = 1024;
 inline constexpr std::size_t list_waiters_max = 256;  ///< for one list being loaded: REJECT
 inline constexpr std::size_t list_waiters_per_session_max = 2;  ///< likewise
 inline constexpr std::size_t small_cluster_max = 64;  ///< members: all that want a blob meet
-inline constexpr std::size_t share_takers_max = 16;   ///< in a larger one: who draws on few holders
-inline constexpr std::size_t swarm_peers_out = 8;     ///< degree d
-inline constexpr std::size_t swarm_peers_in_max = 24;
+inline constexpr std::size_t swarm_peers_out = 24;    ///< that a swarm chooses
+inline constexpr std::size_t swarm_peers_in_max = 72;
+inline constexpr std::size_t swarm_holders_max = 8;       ///< among those that it chooses
 inline constexpr std::size_t registrar_blobs_max = 4096;  ///< least recently used goes first
 inline constexpr std::size_t registrar_blobs_per_node_max =
     1024;  ///< made by one node's messages; its own oldest goes first

@@ -17,10 +17,6 @@ class OriginControl {
 
   /// @param bytes  what the reader has still to fetch
   [[nodiscard]] virtual OriginAdvice advise(const std::string& origin, std::uint64_t bytes) = 0;
-  /// True if a late node is still pulling the segment in its provisional swarm. A reader that joins
-  /// that swarm can follow the node. Under the digest, both would draw on the same holder.
-  [[nodiscard]] virtual bool is_segment_pulled(const std::string& origin,
-                                               const Digest& stand_in) = 0;
   /// A container waits for a short range, so prefetches may have to pause. With `took`, the range
   /// has arrived after that time.
   virtual void container_misses(bool uses_origin, std::optional<Duration> took) = 0;

@@ -27,9 +27,7 @@ namespace waggle::gossip {
 /// The protocol versions that this build speaks; what each brought is in
 /// docs/reference/wire-gossip.md.
 inline constexpr std::uint8_t protocol_version_min = 1;
-inline constexpr std::uint8_t protocol_version_max = 6;
-/// See transfer::ClusterView::uses_offers. Only tests announce it.
-inline constexpr std::uint8_t offers_version = 7;
+inline constexpr std::uint8_t protocol_version_max = 7;
 
 enum class MemberState : std::uint8_t { alive = 0, suspect = 1, faulty = 2, left = 3 };
 /// A suspect counts as there until it is declared faulty.

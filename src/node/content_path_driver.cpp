@@ -218,8 +218,6 @@ mirror::Registries& ContentPath::registries() { return mirror_->registries(); }
 
 mirror::HttpServer& ContentPath::server() { return mirror_->server(); }
 
-void ContentPath::relay_moved() { fetches_->relay_moved(); }
-
 std::map<Digest, std::set<std::string>> ContentPath::names() const {
   return mirror_->registries().tags().names();
 }

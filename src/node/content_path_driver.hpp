@@ -109,8 +109,6 @@ class ContentPath {
   [[nodiscard]] HubServer& hub() { return *hub_; }
   [[nodiscard]] ObjectServer& objects() { return *objects_; }
 
-  /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
-  void relay_moved();
   /// The known tags of manifests and indexes, as "registry/repository:tag".
   [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
   /// See ContentDriver::place_of().

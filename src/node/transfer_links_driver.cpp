@@ -143,7 +143,7 @@ void TransferLinks::execute(const transfer::SendBlock& send) {
       std::ranges::fill(out, std::byte{0});
       return ByteView(out);
     };
-    return tcp_->send_payload(send.session, payload_header_of(send), zeros, false);
+    return tcp_->send_payload(send.session, payload_header_of(send), zeros);
   }
   if (send.swarm || send.source) return send_block(send);
   // A block of a complete blob is sent only after its chunk has been checked on disk.
@@ -199,7 +199,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
   callbacks.on_session_open = [this](SessionId session, const NodeId& peer, bool,
                                      const Endpoint& remote) {
     metrics_.count_handshake("ok");
-    core_.distributor().session_opened(core_.now(), session, peer, remote, tcp_->is_wide(session));
+    core_.distributor().session_opened(core_.now(), session, peer, remote, tcp_->is_wide(session),
+                                       tcp_->has_offers(session));
     core_.pump();
   };
   callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {
@@ -291,8 +292,8 @@ void TransferLinks::send_block(const transfer::SendBlock& send) {
   const transfer::PayloadHeader header = payload_header_of(send);
   transfer::PayloadSource source = content_.payload().block_source(send);
   if (send.session == transfer::group_session)
-    return multicast_->send_payload(header, std::move(source), send.gently);
-  tcp_->send_payload(send.session, header, std::move(source), send.is_prefetch);
+    return multicast_->send_payload(header, std::move(source));
+  tcp_->send_payload(send.session, header, std::move(source), send.link_time);
 }
 
 bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHeader& header,
@@ -305,18 +306,13 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
     const auto buffer = exchange.block_received(at, session, frame);
     is_wanted = buffer.has_value();
     if (!is_wanted) return;
-    if (buffer->is_near_end) tcp_->read_at_once();
     if (crec_checker_ && !crec_checker_->knows(header.tag)) {
       if (const auto status = exchange.status(buffer->swarm)) crec_checker_->learn(status->key);
     }
-    for (std::uint32_t i = buffer->skip / transfer::block_bytes; i < data.size(); ++i) {
-      if (((buffer->refused >> i) & 1U) != 0) continue;
-      const std::uint32_t begin = std::max(i * transfer::block_bytes, buffer->skip);
-      // A copy, so that a few new bytes do not keep a whole frame in memory.
-      if (const std::uint32_t known = begin % transfer::block_bytes; known > 0)
-        data[i] = transfer::SharedBytes::copy_of(data[i].view.subspan(known));
+    for (std::uint32_t i = 0; i < data.size(); ++i) {
       content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source,
-                                       header.offset + begin, std::move(data[i]));
+                                       header.offset + i * transfer::block_bytes,
+                                       std::move(data[i]));
     }
   });
   return is_wanted;
@@ -336,11 +332,12 @@ void TransferLinks::receive_multicast(const NodeId& sender, const transfer::Payl
 }
 
 void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeader& header) {
-  // On a session these inputs only update counters and produce no command, so no pump follows.
-  transfer::Exchange& exchange = core_.distributor().exchange();
-  if (!header.relayed) return exchange.block_sent(core_.now(), session, header.length);
-  exchange.relay_sent(core_.now(), session, header.length);
-  content_.relay_moved();
+  // A requested block is only counted, so no pump follows.
+  if (!header.relayed)
+    return core_.distributor().exchange().block_sent(core_.now(), session, header.length);
+  core_.input([&](TimePoint at, transfer::Exchange& exchange) {
+    exchange.piece_sent(at, session, header.length);
+  });
 }
 
 }  // namespace waggle::node

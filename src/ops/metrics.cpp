@@ -198,14 +198,14 @@ struct Metrics::Impl {
   Counter& cross_zone =
       counters("cross_zone_bytes_total", "Content bytes received from peers in other zones")
           .Add({});
-  Counter& relayed =
-      counters("relayed_bytes_total", "Bytes from peers that arrived through a relay chain")
-          .Add({});
+  Counter& relayed = counters("relayed_bytes_total",
+                              "Bytes from peers that arrived in offered or multicast pieces")
+                         .Add({});
   Counter& relay_repairs = counters("relay_repaired_blocks_total",
-                                    "Blocks requested because the relay chain did not deliver them")
+                                    "Blocks that were needed again because a piece came too late")
                                .Add({});
   Counter& relay_failures =
-      counters("relay_failures_total", "Relayed chunks that failed verification").Add({});
+      counters("relay_failures_total", "Chunks made of pieces that failed verification").Add({});
   Family<Counter>& upstream_requests = counters(
       "upstream_requests_total", "Requests to upstream by status code; 0 means no response");
   Family<Counter>& requests =

@@ -22,8 +22,6 @@
 namespace waggle::transfer {
 namespace {
 
-constexpr std::uint64_t feed_rate_min = 1'000'000;  ///< in bytes per second
-
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity,
                            const ClusterView& view) {
   return {.self = identity.node_id(),
@@ -64,7 +62,7 @@ struct Exchange::Impl {
   void settle_soon(TimePoint now, const Swarm* swarm);
   bool drain_claims(TimePoint now);
   void drop_banned(TimePoint now);
-  void update_waves(TimePoint now);
+  void update_link(TimePoint now);
   void retire(const Swarm& swarm);
   void destroy_ended() {
     swarms.destroy_ended([this](const Swarm& swarm) { retire(swarm); });
@@ -93,8 +91,7 @@ struct Exchange::Impl {
   std::uint64_t next_swarm = 1;
   SessionKeeper session_keeper;
   bool is_in_batch = false;
-  bool is_settle_due = false;      ///< at the end of the batch
-  std::uint64_t relay_drains = 0;  ///< of SessionTable, as the swarms have seen it
+  bool is_settle_due = false;  ///< at the end of the batch
 };
 
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
@@ -118,10 +115,7 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
 // Inputs set flags; here they become dials, requests and wants, until nothing changes any more.
 void Exchange::Impl::settle_woken(TimePoint now) {
   destroy_ended();
-  if (const auto drains = context.sessions.relay_drains();
-      std::exchange(relay_drains, drains) != drains)
-    static_cast<void>(swarms.wake_all());
-  update_waves(now);
+  update_link(now);
   drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
@@ -132,11 +126,11 @@ void Exchange::Impl::settle_woken(TimePoint now) {
   context.offers.settle(now);
 }
 
-void Exchange::Impl::update_waves(TimePoint now) {
-  if (const auto due = context.waves.deadline(); due && *due <= now) {
-    NodeActivity activity;
-    for (const auto& [id, swarm] : swarms.all()) swarm->report(now, activity);
-    context.waves.update(now, activity);
+void Exchange::Impl::update_link(TimePoint now) {
+  if (const auto due = context.link.deadline(); due && *due <= now) {
+    NodeActivity activity{.is_multicasting = context.group.is_busy(now)};
+    for (const auto& [id, swarm] : swarms.all()) swarm->report(activity);
+    context.link.update(now, activity);
   }
   if (!context.board.take_changed()) return;
   context.offers.members_changed();
@@ -298,13 +292,9 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
                               swarm->idle_until() && !is_isolated(swarm->blob().key().origin) &&
                               context.complete.contains(swarm->blob().key().digest));
         }
-        if constexpr (std::is_same_v<Message, RequestMessage>)
-          context.uplink.requested(now, node, m.tag, m.length);
         if constexpr (std::is_same_v<Message, HaveMessage>)
           SessionTable::pull_over(session, m.tag, m.chunks);
-        if constexpr (std::is_same_v<Message, HearMessage>) {
-          context.group.listeners().heard(now, node);
-        } else if constexpr (std::is_same_v<Message, CancelMessage>) {
+        if constexpr (std::is_same_v<Message, CancelMessage>) {
           SessionTable::pull_over(session, m.tag, {&m.chunk, 1});
           context.out.emit(RecallBlocks{id, m.tag, m.chunk});
         } else if (swarm != nullptr && !swarm->blob().is_ended() && !(is_serving && served)) {
@@ -341,11 +331,11 @@ void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::ui
                           bool lazy, std::uint64_t end, bool is_ahead) {
   if (Swarm* found = impl_->swarms.wake(swarm))
     found->add_reader(now, reader, offset, lazy, end, is_ahead);
-  // A range begins no wave, but it ends a link test.
+  // A range begins no link test, but it ends one.
   const Swarm* read = impl_->swarms.find(swarm);
   if (read != nullptr &&
-      (!read->state().readers.are_partial() || impl_->context.waves.test().deadline()))
-    impl_->context.waves.wake(now);
+      (!read->state().readers.are_partial() || impl_->context.link.test().deadline()))
+    impl_->context.link.wake(now);
   impl_->settle_woken(now);
 }
 
@@ -378,7 +368,7 @@ void Exchange::set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_
   impl_->settle_woken(now);
 }
 
-// As a fetcher or a hop, a node with a low rate limit would set everybody's pace. It therefore
+// As a fetcher, a node with a low rate limit would set everybody's pace. It therefore
 // shares unfinished segments only with nodes whose limit is about the same.
 std::string Exchange::provisional_origin(const std::string& server) const {
   const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
@@ -386,13 +376,6 @@ std::string Exchange::provisional_origin(const std::string& server) const {
   const std::string group =
       limit * slow.factor < slow.origin_rate_max ? std::to_string(std::ilogb(limit)) : "any";
   return with_mode(server + " rate:" + group, SwarmMode::provisional);
-}
-
-bool Exchange::is_segment_pulled(TimePoint now, const std::string& server,
-                                 const Digest& stand_in) const {
-  const StatusBoard& board = impl_->context.board;
-  return board.names_segments() &&
-         board.is_pulled(now, SwarmKey{stand_in, provisional_origin(server)}.tag());
 }
 
 void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t begin, std::uint64_t end) {
@@ -430,7 +413,7 @@ content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
   impl_->context.paces.set_limits(upload, download);
-  impl_->context.waves.set_limit(impl_->context.paces.own_limit());
+  impl_->context.link.set_limit(impl_->context.paces.own_limit());
 }
 
 void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {
@@ -458,8 +441,7 @@ void Exchange::close_unread(TimePoint now, const Digest& digest) {
 }
 
 void Exchange::members_changed(TimePoint now) {
-  impl_->context.board.members_changed();
-  impl_->context.waves.wake(now);
+  impl_->context.link.wake(now);
   impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->members_changed();
   impl_->session_keeper.members_changed(now, impl_->members());
@@ -474,16 +456,15 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->leases.member_gone(node);
   impl_->context.paces.member_gone(node);
   impl_->context.board.member_gone(node);
-  impl_->context.group.member_gone(node);
-  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(now, node);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(node);
   impl_->settle(now);
 }
 
 void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload) {
   if (impl_->context.bans.is_refused(now, from)) return;
   const bool is_banned = impl_->context.bans.is_banned(now, from);
-  if (const auto status = NodeStatus::decode(now, payload)) {
-    if (!is_banned) impl_->context.waves.heard(now, from, *status);
+  if (const auto status = NodeStatus::decode(payload)) {
+    if (!is_banned) impl_->context.link.heard(now, from, *status);
   } else if (const auto pace = PaceMessage::decode(payload)) {
     if (is_banned) return;
     impl_->context.paces.handle(now, from, *pace);
@@ -491,9 +472,8 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
   } else if (const auto of_origin = OriginNotice::decode(payload)) {
     if (!is_banned) impl_->context.origin_link.handle(now, from, *of_origin);
   } else if (const auto notice = PrecedenceMessage::decode(payload)) {
-    if (is_banned) return;
-    if (notice->kind == PrecedenceMessage::Kind::wait)
-      return impl_->context.uplink.awaited(now, from, notice->tag);
+    if (is_banned || notice->kind == PrecedenceMessage::Kind::wait) return;
+    if (notice->kind == PrecedenceMessage::Kind::yield) impl_->context.group.rest(now);
     if (Swarm* swarm = impl_->wake(notice->tag)) swarm->pause().handle(now, notice->kind);
     return impl_->settle_woken(now);
   } else if (const auto lease = decode_lease(payload)) {
@@ -520,9 +500,10 @@ void Exchange::handle_timeout(TimePoint now) {
   impl_->settle(now);
 }
 
-void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide) {
-  impl_->context.sessions.add(now, session, peer, is_wide);
-  impl_->context.board.tell(now, peer);
+void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide,
+                              bool has_offers) {
+  impl_->context.sessions.add(now, session, peer, is_wide, has_offers);
+  impl_->context.board.tell(peer);
   impl_->context.sessions.find(session)->is_far = impl_->context.node.is_far(peer);
   for (const auto& [id, swarm] : impl_->swarms.wake_all())
     swarm->session_opened(now, session, peer);
@@ -554,7 +535,6 @@ void Exchange::handle_control(TimePoint now, SessionId session, ByteView message
   auto decoded = decode_session_message(message);
   if (decoded && (found->is_wide || !is_wide(*decoded))) {
     if (auto* crec = std::get_if<CrecMessage>(&*decoded)) crec->is_checked = is_checked;
-    if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
     const SwarmTag tag = std::visit([](const auto& m) { return m.tag; }, *decoded);
     return impl_->settle_soon(now, impl_->swarms.find(impl_->swarms.id_of(tag)));
@@ -587,25 +567,15 @@ bool Exchange::hears(TimePoint now, const NodeId& sender) const {
 
 void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView message) {
   const auto decoded = decode_session_message(message);
-  if (!decoded || is_wide(*decoded) || !hears(now, sender)) return;
-  std::visit(
-      [&](const auto& m) {
-        using Message = std::decay_t<decltype(m)>;
-        if constexpr (std::is_same_v<Message, RelayMessage> ||
-                      std::is_same_v<Message, CrecMessage> ||
-                      std::is_same_v<Message, HeadMessage>) {
-          impl_->context.group.heard(now, sender);
-          Swarm* swarm = impl_->wake(m.tag);
-          if (swarm == nullptr || swarm->blob().is_ended()) return;
-          impl_->context.group.acknowledge(now, sender, m.tag);
-          if constexpr (std::is_same_v<Message, RelayMessage>) {
-            swarm->handle(now, group_session, sender, *decoded);
-          } else {
-            swarm->handle(now, group_session, NodeId{}, *decoded);
-          }
-        }
-      },
-      *decoded);
+  if (!decoded || !hears(now, sender)) return;
+  impl_->context.group.heard(now, sender);
+  const bool is_for_group = std::holds_alternative<CastMessage>(*decoded) ||
+                            std::holds_alternative<CrecMessage>(*decoded) ||
+                            std::holds_alternative<HeadMessage>(*decoded);
+  Swarm* swarm = impl_->wake(std::visit([](const auto& m) { return m.tag; }, *decoded));
+  // Any member can send in another's name, so nobody is accountable.
+  if (is_for_group && swarm != nullptr && !swarm->blob().is_ended())
+    swarm->handle(now, group_session, NodeId{}, *decoded);
   impl_->settle(now);
 }
 
@@ -614,15 +584,14 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   Session* entry = impl_->context.sessions.find(session);
   if (entry == nullptr) return std::nullopt;
   entry->last_used = now;
-  impl_->context.waves.received(now, frame.length);
+  impl_->context.link.received(now, frame.length);
   if (frame.tag == link_test_tag) {
     if (!impl_->context.node.view().is_paused(now))
-      impl_->context.waves.test().handle(now, session, frame);
+      impl_->context.link.test().handle(now, session, frame);
     return std::nullopt;
   }
-  if (!frame.relayed || impl_->context.node.view().uses_offers()) entry->answered_at = now;
+  entry->answered_at = now;
   if (entry->is_far) impl_->context.out.stats().cross_zone_bytes += frame.length;
-  impl_->context.zone_probe.received(frame.length);
   Swarm* swarm = impl_->wake(frame.tag);
   if (swarm == nullptr) return std::nullopt;
   impl_->context.paces.add_received(frame.length);
@@ -643,58 +612,39 @@ void Exchange::block_sent(TimePoint now, SessionId session, std::uint32_t length
   Session* found = impl_->context.sessions.find(session);
   if (found == nullptr) return;
   impl_->context.sessions.block_sent(now, *found);
-  impl_->context.waves.sent(now, found->peer, length);
+  impl_->context.link.sent(now, length);
 }
 
 void Exchange::packets_counted(SessionId session, const PacketCounts& counts) {
-  impl_->context.waves.test().packets_counted(session, counts);
+  impl_->context.link.test().packets_counted(session, counts);
 }
 
-void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length) {
-  SessionTable& sessions = impl_->context.sessions;
-  Session* found = sessions.find(session);
-  if (found == nullptr) return;
-  if (session == group_session) impl_->context.group.sent(now);
-  const bool was_full = !found->has_relay_room();
-  sessions.relay_sent(now, *found, length);
-  impl_->context.waves.sent(now, found->peer, length);
-  if (OfferSender& offers = impl_->context.offers; offers.piece_sent(now, session)) {
-    if (const auto rate = offers.watch().take_rate())
-      impl_->context.waves.uplink_collapsed(now, *rate);
-    if (offers.watch().take_doubt()) impl_->context.waves.doubt_rate(now);
-    return offers.settle(now);
+void Exchange::piece_sent(TimePoint now, SessionId session, std::uint32_t length) {
+  ExchangeContext& context = impl_->context;
+  if (context.sessions.find(session) == nullptr) return;
+  context.link.sent(now, length);
+  if (session == group_session) {
+    if (context.group.sent()) impl_->settle(now);
+    return;
   }
-  if (session != group_session || !was_full || !found->has_relay_room()) return;
-  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->resume_relays(now);
+  if (!context.offers.piece_sent(now, session)) return;
+  if (const auto rate = context.offers.watch().take_rate())
+    context.link.uplink_collapsed(now, *rate);
+  if (context.offers.watch().take_doubt()) context.link.doubt_rate(now);
+  impl_->settle_soon(now, nullptr);
 }
 
-std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
-                                                  std::optional<std::uint64_t> turn) const {
+bool Exchange::is_fetch_paused(TimePoint now, FetchId fetch) const {
   const Swarm* own = impl_->swarms.find(impl_->owner_of(fetch));
-  if (own != nullptr && own->state().fetches.is_draining(fetch)) return std::nullopt;
-  if (own != nullptr && own->state().pause.is_paused(now)) {
-    const SwarmFetch* paused = own->state().fetches.find(fetch);
-    const Duration interval = impl_->config.tuning.precedence.trickle_interval;
-    if (paused != nullptr && now - paused->last_progress < interval) return turn.value_or(0);
-  }
-  if (own != nullptr && own->blob().uses_offers()) return std::nullopt;
-  // A reader's ranges bound what is fetched, and a slow node that wants them too must not set its
-  // pace.
-  if (own != nullptr && own->state().readers.are_slicing()) return std::nullopt;
-  // Peers can leave a finished segment's holder for the origin, but not its feeder.
-  if (own != nullptr && own->blob().is_provisional()) {
-    const std::uint64_t uplink_rate = impl_->context.sessions.relayed_in(std::chrono::seconds(1));
-    if (uplink_rate > 0 && uplink_rate < feed_rate_min) return std::nullopt;
-  }
-  const bool may_yield = own != nullptr && own->state().fetches.may_yield(fetch);
-  for (const auto& [id, swarm] : impl_->swarms.all()) {
-    const FetchTable& fetches = swarm->state().fetches;
-    // The window of one segment among many is too narrow to tell that all links are behind.
-    const bool counts = swarm.get() == own || !swarm->blob().is_provisional();
-    if ((counts && fetches.is_window_full(now)) || (may_yield && fetches.has_backlog(now)))
-      return turn.value_or(0);
-  }
-  return impl_->context.sessions.relay_turn(now, turn);
+  if (own == nullptr || own->state().fetches.is_draining(fetch)) return false;
+  const SwarmFetch* running = own->state().fetches.find(fetch);
+  if (running != nullptr && own->state().pause.is_paused(now) &&
+      now - running->last_progress < impl_->config.tuning.precedence.trickle_interval)
+    return true;
+  return own->state().fetches.may_yield(fetch) && !own->state().readers.are_slicing() &&
+         std::ranges::any_of(impl_->swarms.all(), [now](const auto& entry) {
+           return entry.second->state().fetches.has_backlog(now);
+         });
 }
 
 std::size_t Exchange::read_bytes_max(TimePoint now, FetchId fetch) const {
@@ -704,7 +654,12 @@ std::size_t Exchange::read_bytes_max(TimePoint now, FetchId fetch) const {
   return is_paused ? impl_->config.tuning.precedence.trickle_bytes : SIZE_MAX;
 }
 
-std::uint8_t Exchange::upload_load() const { return impl_->context.sessions.upload_load(); }
+std::uint8_t Exchange::upload_load() const {
+  const std::size_t open =
+      impl_->context.sessions.unsent_blocks() + impl_->context.offers.open_count();
+  return static_cast<std::uint8_t>(std::min<std::size_t>(
+      UINT8_MAX, (open * UINT8_MAX + limits::upload_blocks_busy - 1) / limits::upload_blocks_busy));
+}
 
 std::optional<SwarmId> Exchange::find(const SwarmTag& tag) const {
   return impl_->swarms.id_of(tag);
@@ -735,7 +690,7 @@ void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes,
       found == nullptr ? nullptr : found->state().fetches.find_running(fetch);
   if (running != nullptr) {
     const std::uint64_t added = bytes - std::min(bytes, running->received);
-    impl_->context.waves.received(now, added, is_behind);
+    impl_->context.link.received(now, added, is_behind);
     impl_->context.origin_link.received(now, added, found->state().readers.are_all_prefetch());
   }
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
@@ -750,7 +705,7 @@ void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::
 }
 
 void Exchange::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
-  if (Swarm* found = impl_->wake(fetch)) found->head_hashed(now, fetch, hash);
+  if (Swarm* found = impl_->wake(fetch)) found->head_hashed(fetch, hash);
   impl_->settle(now);
 }
 
@@ -840,7 +795,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   take(impl_->swarms.poll_timeout());
   take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
-  take(impl_->context.waves.deadline());
+  take(impl_->context.link.deadline());
   take(impl_->context.offers.poll_timeout());
   return next;
 }

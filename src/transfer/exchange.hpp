@@ -14,9 +14,9 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "content/origin_pace.hpp"
+#include "transfer/chunk.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/io/send_sample.hpp"
-#include "transfer/relay/relay.hpp"
 #include "transfer/tuning.hpp"
 
 #include <cstdint>
@@ -49,13 +49,10 @@ class ClusterView {
   /// False before the index is ready: then this node WANTs before it believes that nobody holds a
   /// blob.
   [[nodiscard]] virtual bool index_ready() const = 0;
-  /// False for a member of release 0.3.0 or earlier, which divides a holder's blob only by blocks.
-  [[nodiscard]] virtual bool takes_whole_chunks(const NodeId&) const { return true; }
   /// False for a member of release 0.4.0 or earlier, to which every wanter wants the whole blob.
   [[nodiscard]] virtual bool knows_ranges(const NodeId&) const { return true; }
-  /// True if all members speak gossip protocol 7. New swarms then offer and take their pieces
-  /// (docs/design/scheduler.md), and relay nothing.
-  [[nodiscard]] virtual bool uses_offers() const { return false; }
+  /// True while a member runs release 0.5.0 or earlier, which pushes blobs and makes no offers.
+  [[nodiscard]] virtual bool has_relay_members() const { return false; }
   /// True while an operator has paused this node.
   [[nodiscard]] virtual bool is_paused(TimePoint) const { return false; }
   /// False if swarms of this origin are told that the complete blob is not here.
@@ -77,9 +74,9 @@ struct ExchangeConfig {
   std::uint32_t extents_ahead_max = 3;
   Duration request_timeout_min = std::chrono::seconds(1);
   bool upstream_allowed = true;  ///< false: peers or nothing, no claims
-  bool relays = true;  ///< passes on fresh chunks as they come; false: verified ones, on request
+  bool relays = true;  ///< offers bytes as they come; false: only those of verified chunks
   bool zones_use_origin = false;  ///< `transfer.cross_zone: origin`
-  bool sends_status = false;      ///< false: no waves and no link tests
+  bool sends_status = false;      ///< false: no link tests
   std::uint64_t link_rate = 0;    ///< [bytes/s]; 0: measured by a LinkTest
   /// In a cluster of up to so many members all keep a session with each other (decision D-183).
   std::size_t mesh_members = 0;
@@ -88,7 +85,7 @@ struct ExchangeConfig {
   Tuning tuning{};
 };
 
-/// How a chunk proves itself. LinkProof: relay.hpp.
+/// How a chunk proves itself.
 struct CrecProof {  ///< hash of the chunk's block hashes, signed by its fetcher
   ChunkHash hash{};
   std::optional<LinkProof> link{};  ///< signed, too
@@ -103,17 +100,14 @@ struct BlockFrame {
   ChunkIndex chunk{};
   std::uint32_t offset = 0;  ///< within the chunk
   std::uint32_t length = 0;
-  bool relayed = false;
+  bool relayed = false;  ///< a piece, and not the answer to a request
 };
 /// Names no swarm. The driver fills a SendBlock with this tag with zeros.
 inline constexpr SwarmTag link_test_tag{};
-/// Where a chunk's bytes are gathered: sources are sessions, relay_source and fetch_source.
+/// Where a chunk's bytes are gathered: sources are sessions, piece_source and fetch_source.
 struct BlockBuffer {
   SwarmId swarm{};
   SessionId source{};
-  std::uint32_t skip = 0;     ///< leading bytes of the frame that are there: they stay as they are
-  bool is_near_end = false;   ///< few chunks of the blob lack: what comes is waited for
-  std::uint32_t refused = 0;  ///< bit i: the i-th block of a wide frame is to be dropped
   bool operator==(const BlockBuffer&) const = default;
 };
 
@@ -128,8 +122,7 @@ struct SendControl {
   Bytes message;
 };
 /// Read block from the store (the complete blob, or the swarm's verified chunks) or from the buffer
-/// it arrives in, and send it as a payload frame. Answer: block_sent, with the length of a relayed
-/// one.
+/// it arrives in, and send it as a payload frame. Answer: block_sent, or piece_sent.
 struct SendBlock {
   SessionId session{};
   SwarmTag tag;
@@ -142,11 +135,10 @@ struct SendBlock {
   /// Set: from the buffer of (swarm, chunk, source), where these bytes are by now; the driver keeps
   /// it for them, whatever becomes of the chunk.
   std::optional<SessionId> source{};
-  bool gently = false;       ///< to the group: half of each link is for others
-  bool is_prefetch = false;  ///< frames of other blobs may overtake it
+  Duration link_time{};  ///< of a piece on a session: how long the uplink should take for it
 };
 /// The peer needs no more of the chunk: blocks it asked for and that have not left are taken back,
-/// relayed ones not. Answer: block_sent for each.
+/// pieces not. Answer: block_sent for each.
 struct RecallBlocks {
   SessionId session{};
   SwarmTag tag;
@@ -170,8 +162,7 @@ struct CreateBlob {
 };
 /// Hash the buffered bytes of (swarm, chunk, source) against the proof and, if they match, store
 /// them with `record` (the serialized CREC; empty for a link). Answer: chunk_verified. A buffer of
-/// relay_source stays when its bytes are wrong, until DropBuffer: right blocks may replace the
-/// wrong ones.
+/// piece_source stays when its bytes are wrong, until DropBuffer.
 struct VerifyChunk {
   SwarmId swarm{};
   ChunkIndex chunk{};
@@ -263,10 +254,9 @@ struct ChunkReady {
   ChunkIndex chunk{};
   ChunkSource source{};
 };
-/// So many of a blob's first bytes readers have before its first chunk is whole: what hops pass on
-/// at once.
-inline constexpr std::uint64_t head_bytes = limits::relay_frame_bytes;
-/// The head of a blob with more chunks than one lies in the buffer (swarm, chunk 0, relay_source).
+/// So many of a blob's first bytes readers have before its first chunk is whole.
+inline constexpr std::uint64_t head_bytes = limits::cell_bytes;
+/// The head of a blob with more chunks than one lies in the buffer (swarm, chunk 0, piece_source).
 /// When it has this hash it may be given out.
 struct HeadReady {
   SwarmId swarm{};
@@ -339,8 +329,8 @@ struct ExchangeStats {
   std::uint64_t peer_bytes = 0, upstream_chunk_bytes = 0, upload_bytes = 0;
   std::uint64_t verify_failures_peer = 0, bans = 0, duplicate_blocks = 0, request_timeouts = 0;
   std::uint64_t bypasses = 0;        ///< chunks fetched outside claims for a starving reader
-  std::uint64_t relayed_bytes = 0;   ///< of peer_bytes: chunks put together from stripes
-  std::uint64_t relay_repairs = 0;   ///< blocks of such chunks that were pulled
+  std::uint64_t relayed_bytes = 0;   ///< of peer_bytes: chunks put together from pieces
+  std::uint64_t relay_repairs = 0;   ///< blocks of pieces that timed out
   std::uint64_t relay_failures = 0;  ///< such chunks that were wrong
   std::uint64_t hedges_peer = 0, hedges_upstream = 0;  ///< second requests for overdue data
   std::uint64_t cross_zone_bytes = 0;  ///< payload from other zones, with duplicates
@@ -366,7 +356,7 @@ enum class ReadAhead : std::uint8_t {
 
 /// Contract: after any input drain poll_output, then re-read poll_timeout, before the next input.
 /// Deterministic.
-/// @source BEP 3; Cohen 2003 (rarest first, endgame); docs/design/relay.md
+/// @source BEP 3; Cohen 2003 (rarest first, endgame); docs/design/scheduler.md
 class Exchange {
  public:
   /// @param identity, view  must outlive the object
@@ -398,9 +388,6 @@ class Exchange {
   void set_ahead(TimePoint now, SwarmId swarm, ReaderId reader, bool is_ahead);
   /// The origin in the key of this node's provisional swarms.
   [[nodiscard]] std::string provisional_origin(const std::string& server) const;
-  /// See content::OriginControl::is_segment_pulled.
-  [[nodiscard]] bool is_segment_pulled(TimePoint now, const std::string& server,
-                                       const Digest& stand_in) const;
   /// The swarm's lazy readers are a container's. The rest of the blob is downloaded whenever that
   /// does not delay them.
   void mark_container(SwarmId swarm);
@@ -449,7 +436,9 @@ class Exchange {
 
   // Sessions.
   /// @param is_wide  both ends take frames of up to limits::wide_frame_bytes_max
-  void session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide = false);
+  /// @param has_offers  see capability::offers
+  void session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide = false,
+                      bool has_offers = true);
   void dial_failed(TimePoint now, const NodeId& peer);
   void session_closed(TimePoint now, SessionId session);
   /// @param is_checked  it is a CREC whose signature the driver has found valid
@@ -461,8 +450,7 @@ class Exchange {
   void end_batch(TimePoint now);
   /// The frames that were requested on the session and have not come.
   [[nodiscard]] std::size_t awaited_frames(SessionId session) const;
-  /// The cluster's multicast group can be used: fresh chunks leave by it for all that want them, on
-  /// group_session.
+  /// The cluster's multicast group can be used: fetched cells leave on group_session.
   void group_opened(TimePoint now);
   /// What this member sends to the group is of use. Whoever has the cluster key may send in its
   /// name.
@@ -474,21 +462,15 @@ class Exchange {
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame);
   /// A SendBlock of this session has left for the socket (or was dropped). Only with
-  /// config.reports_sent_blocks. These two only count; only after a frame of group_session may
-  /// there be outputs to poll.
+  /// config.reports_sent_blocks. It only counts, so there are no outputs.
   void block_sent(TimePoint now, SessionId session, std::uint32_t length = 0);
   /// Due before a frame with link_test_tag, if the driver knows the counts.
   void packets_counted(SessionId session, const PacketCounts& counts);
-  /// As block_sent, for a relayed one, always. With ClusterView::uses_offers() there may be
-  /// outputs.
-  void relay_sent(TimePoint now, SessionId session, std::uint32_t length);
-  /// Whether bytes from upstream should wait, because relayed ones that wait for their sockets are
-  /// many: nullopt, or how many bytes must have left for sockets by then: of those before them in
-  /// line 256 KiB per session. They wait, too, while the others are far behind (fetch_window.hpp).
-  /// A lead that is about to be closed goes first: see FetchTable::is_draining().
-  /// @param turn  what it answered when this wait began
-  [[nodiscard]] std::optional<std::uint64_t> relay_turn(
-      TimePoint now, FetchId fetch, std::optional<std::uint64_t> turn = std::nullopt) const;
+  /// A piece has left for the socket, or was dropped.
+  void piece_sent(TimePoint now, SessionId session, std::uint32_t length);
+  /// True if the response should not be read at present: it is a paused prefetch, or a lead that is
+  /// about to be closed goes first (FetchTable::is_draining). The driver asks again a little later.
+  [[nodiscard]] bool is_fetch_paused(TimePoint now, FetchId fetch) const;
   /// For the read that follows such a wait.
   [[nodiscard]] std::size_t read_bytes_max(TimePoint now, FetchId fetch) const;
   /// Ends the blob's unfinished swarms that have no reader, which would otherwise keep their room.
@@ -509,7 +491,7 @@ class Exchange {
   /// fast link
   void fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind = false);
   /// The first `filled` bytes of `chunk` have come and lie in the buffer (swarm, chunk,
-  /// fetch_source) until the chunk is stored: they may be relayed.
+  /// fetch_source) until the chunk is stored: they may be offered.
   void fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled);
   /// Plain hash of the blob's first head_bytes, which have come: readers on other nodes need not
   /// wait for the rest of the chunk.
@@ -557,8 +539,7 @@ class Exchange {
   /// The swarms, and what they and the segment requests have taken. O(sessions + origins).
   [[nodiscard]] Holdings holdings() const;
   /// How busy the node is with uploads, for its probes to tell: 0 = idle, 255 = at least
-  /// limits::upload_blocks_busy blocks wait for their sockets. 0 unless
-  /// config.reports_sent_blocks.
+  /// limits::upload_blocks_busy requested blocks and offers are open.
   [[nodiscard]] std::uint8_t upload_load() const;
   /// Digests refuted here within limits::tainted_for, ascending: nothing of them streams before
   /// proof.
@@ -568,7 +549,7 @@ class Exchange {
                                 std::string_view origin = {}) const;
   /// Nodes that this one asks nothing and answers nothing now, ascending. Nobody else is told.
   [[nodiscard]] std::vector<NodeId> banned(TimePoint now) const;
-  /// True if bytes of the origin have reached this node lately, directly or by relay.
+  /// True if bytes of the origin have reached this node lately, directly or from peers.
   [[nodiscard]] bool is_origin_delivering(TimePoint now, const std::string& origin);
   /// Who keeps the permits of this host, in rank order.
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;

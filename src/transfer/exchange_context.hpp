@@ -5,6 +5,7 @@
 #include "base/prng.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/exchange.hpp"
+#include "transfer/links/link_keeper.hpp"
 #include "transfer/multicast/multicast_group.hpp"
 #include "transfer/offers/offer_sender.hpp"
 #include "transfer/offers/take_window.hpp"
@@ -14,18 +15,16 @@
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/peer_paces.hpp"
 #include "transfer/precedence/origin_link.hpp"
-#include "transfer/precedence/uplink.hpp"
 #include "transfer/session/session_table.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/tainted.hpp"
-#include "transfer/waves/wave_keeper.hpp"
-#include "transfer/zones/zone_probe.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include "transfer/precedence/downlink.hpp"
 
 namespace waggle::transfer {
 
@@ -41,8 +40,7 @@ struct ExchangeContext {
         out(sessions, config.reports_sent_blocks),
         bans(config.tuning.swarm.bans),
         origins(config.tuning.swarm.give_up.origin_down_for, config.tuning.concurrency,
-                std::max(1U, config.in_flight_per_host)),
-        group(node, out) {}
+                std::max(1U, config.in_flight_per_host)) {}
 
   const LocalNode node;
   Claims& claims;
@@ -54,14 +52,12 @@ struct ExchangeContext {
   OriginLedger origins;
   PeerPaces paces{origins, out};
   Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
-  Uplink uplink{node.config().tuning.precedence, downlink, out};
   OriginLink origin_link{node, out};
-  ZoneProbe zone_probe{node.tuning().zones};
   StatusBoard board{node, out};
-  WaveKeeper waves{node, board, out};
+  LinkKeeper link{node, board, out};
   OfferSender offers{node, board, out};
   TakeWindow takes;
-  MulticastGroup group;
+  MulticastGroup group{out};
   SwarmRoutes routes;
   TaintedDigests tainted;
   DisputeArchive archive;

@@ -8,23 +8,6 @@
 
 namespace waggle::transfer {
 
-void OutputQueue::send(SessionId session, RelayMessage message) {
-  Session* entry = sessions_.find(session);
-  if (message.stripe_bytes > block_bytes && (entry == nullptr || !entry->is_wide)) {
-    const std::uint64_t end =
-        std::min<std::uint64_t>(message.offset + std::exchange(message.stripe_bytes, block_bytes),
-                                BlobLayout(message.size).chunk_size(message.chunk));
-    for (; message.offset < end; message.offset += block_bytes) announce(session, entry, message);
-    return;
-  }
-  announce(session, entry, std::move(message));
-}
-
-void OutputQueue::announce(SessionId session, Session* entry, RelayMessage message) {
-  if (entry != nullptr) entry->hops_sent.shorten(message);
-  emit(SendControl{session, encode(message)});
-}
-
 Tally::Share OutputQueue::send_request(TimePoint now, SessionId session,
                                        const RequestMessage& request) {
   Session& entry = *sessions_.find(session);
@@ -33,16 +16,9 @@ Tally::Share OutputQueue::send_request(TimePoint now, SessionId session,
   return entry.asked_blocks.take(1);
 }
 
-void OutputQueue::send_relayed(TimePoint now, SendBlock block) {
-  Session& entry = *sessions_.find(block.session);
-  sessions_.relay_queued(now, entry, block.length);
+void OutputQueue::send_piece(TimePoint now, SendBlock block) {
+  sessions_.find(block.session)->last_used = now;
   stats_.upload_bytes += block.length;
-  for (; !entry.is_wide && block.length > block_bytes; block.offset += block_bytes) {
-    SendBlock first = block;
-    first.length = block_bytes;
-    block.length -= block_bytes;
-    emit(first);
-  }
   emit(std::move(block));
 }
 
@@ -50,9 +26,9 @@ bool OutputQueue::admit_request(TimePoint now, SessionId session, const RequestM
                                 std::uint64_t chunk_size) {
   if (!reports_sent_blocks_) return true;
   Session& entry = *sessions_.find(session);
-  // A share on a slow link is requested frame by frame. After BUSY in mid-chunk, its taker would
-  // ask again for the frames that are under way.
-  const bool continues = request.length <= frame_bytes && entry.pull &&
+  // On a slow link, older releases request a chunk cell by cell. After BUSY in mid-chunk, they
+  // would ask again for the cells that are under way.
+  const bool continues = request.length <= cell_bytes && entry.pull &&
                          entry.pull->tag == request.tag && entry.pull->chunk == request.chunk;
   if (!sessions_.take_request(now, entry, continues)) {
     send(session, BusyMessage{request.tag, busy_retry_ms(entry)});

@@ -24,15 +24,12 @@ class OutputQueue {
   void send(SessionId session, const SessionMessage& message) {
     emit(SendControl{session, encode(message)});
   }
-  /// Leaves out a long list of hops that the session has just carried. Unless the session is wide,
-  /// a wide stripe is announced block by block.
-  void send(SessionId session, RelayMessage message);
   /// Returns one of the session's request slots, to be kept until the request is answered or given
   /// up. @pre the session is up and has a free slot
   [[nodiscard]] Tally::Share send_request(TimePoint now, SessionId session,
                                           const RequestMessage& request);
-  /// Queues a relayed frame, in blocks unless the session is wide. @pre its session is up
-  void send_relayed(TimePoint now, SendBlock block);
+  /// @pre the session is up, and takes a frame of that length
+  void send_piece(TimePoint now, SendBlock block);
   /// Returns true if the requested block is to be sent. Otherwise the peer is told BUSY.
   bool admit_request(TimePoint now, SessionId session, const RequestMessage& request,
                      std::uint64_t chunk_size);
@@ -45,7 +42,6 @@ class OutputQueue {
   [[nodiscard]] const ExchangeStats& stats() const { return stats_; }
 
  private:
-  void announce(SessionId session, Session* entry, RelayMessage message);
   SessionTable& sessions_;
 
   const bool reports_sent_blocks_;  ///< see ExchangeConfig

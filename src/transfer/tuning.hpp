@@ -14,13 +14,13 @@ namespace waggle::transfer {
 
 /// How many swarms without readers stay open. Each holds open files.
 struct IdleSwarmTuning {
-  /// A finished swarm only forwards its last stripes.
+  /// A finished swarm only serves the peers that it has.
   std::size_t finished_max = 16;
   /// An unfinished swarm serves its chunks and waits for the next lazy read.
   std::size_t unfinished_max = 256;
 };
 
-/// Waits and queues follow measured rates (SwarmTuning::Beat, UplinkTuning). The settings of the
+/// Waits follow measured rates (SwarmTuning::Beat). The settings of the
 /// sockets are in TcpConfig::tuning, because the exchange does not own the driver.
 struct Tuning {
   SwarmTuning swarm;
@@ -37,9 +37,8 @@ struct Tuning {
   [[nodiscard]] static Tuning for_memory(const MemoryScale& memory) {
     Tuning tuning;
     memory.apply(tuning.swarm.pulls.buffer_bytes_max, tuning.swarm.pulls.peer_bytes_max,
-                 tuning.swarm.relay.buffer_bytes_max, tuning.swarm.relay.stored_chunks_max,
-                 tuning.swarm.fetch_window.bytes_max, tuning.swarm.extents.requests_max,
-                 tuning.concurrency.buffer_bytes_max, tuning.uplink.queue_bytes_max);
+                 tuning.swarm.pieces.buffer_bytes_max, tuning.swarm.extents.requests_max,
+                 tuning.concurrency.buffer_bytes_max);
     return tuning;
   }
 };

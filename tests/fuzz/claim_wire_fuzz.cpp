@@ -2,9 +2,9 @@
 #include "node/core/claim_bundles.hpp"
 #include "target.hpp"
 #include "transfer/claims/claim_wire.hpp"
+#include "transfer/links/node_status.hpp"
 #include "transfer/permits/peer_paces.hpp"
 #include "transfer/precedence/precedence_message.hpp"
-#include "transfer/waves/node_status.hpp"
 
 namespace waggle::fuzz {
 namespace {
@@ -57,7 +57,7 @@ std::vector<Bytes> seeds() {
       ProgressMessage{1, 1U << 30U, true, {{claim, 100}}},
       ReleaseMessage{1, {ExtentIndex{2}}, ReleaseMessage::Reason::done},
       UnwantMessage{1, true},
-      NewsMessage{1, 1U << 30U, {hop_name(node), hop_name(node)}, {node}},
+      NewsMessage{1, 1U << 30U, {short_name(node), short_name(node)}, {node}},
       GrantMessage{1, {claim}},
       VoteMessage{1, {{claim, true}}},
   };

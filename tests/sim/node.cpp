@@ -47,7 +47,6 @@ node::DistributorConfig make_config(const Simulator& sim, NodeIndex index, Disk&
       (sim.now().time_since_epoch() + sim.wall_error(index)) / 1ms + wall_start_ms);
   disk.incarnation = std::max(disk.incarnation + 1, wall_ms);
   config.gossip.incarnation = disk.incarnation;
-  if (sim.config().uses_offers) config.gossip.version_max = gossip::offers_version;
   config.gossip.told = disk.told.log();
   config.gossip.seed = mix_seed(sim.config().seed * 1000 + index);
   config.exchange.incarnation = disk.incarnation;
@@ -253,10 +252,7 @@ void Node::block_arrived(SessionId session, const transfer::SendBlock& block, Va
   const auto place = core_->exchange().block_received(
       now(), session, {block.tag, block.chunk, block.offset, block.length, block.relayed});
   if (place) {
-    // Pieces come in any order, and each only once.
-    const bool is_piece = block.relayed && sim_.config().uses_offers;
-    const bool is_first =
-        !is_piece && block.offset % transfer::block_bytes == 0 && place->skip == 0;
+    const bool is_first = !block.relayed && block.offset % transfer::block_bytes == 0;
     buffers_[{place->swarm, block.chunk, place->source}].put(block.offset / transfer::block_bytes,
                                                              variant, is_first);
   }
@@ -409,7 +405,7 @@ void Node::run(const transfer::SendBlock& send) {
     has_tested_link_ = has_tested_link_ || to_value(send.chunk) == 0;
   }
   if (lie_ == Lie::silent_hop && send.relayed) {
-    return sim_.at_node(index_, Duration{0}, [send](Node& node) { node.relay_left(send); });
+    return sim_.at_node(index_, Duration{0}, [send](Node& node) { node.piece_left(send); });
   }
   if (!sim_.network().connected(index_, end.peer)) {
     return sim_.network().send_control(index_, end.peer, [&sim = sim_, index = index_, send] {
@@ -427,13 +423,12 @@ void Node::run(const transfer::SendBlock& send) {
         });
         if (!send.relayed) return;
         sim.at_life(from, own_life, arrives - sim.now(),
-                    [send](Node& node) { node.relay_left(send); });
+                    [send](Node& node) { node.piece_left(send); });
       });
 }
 
-void Node::relay_left(const transfer::SendBlock& send) {
-  core_->exchange().relay_sent(now(), send.session, send.length);
-  if (!sim_.config().uses_offers) return;
+void Node::piece_left(const transfer::SendBlock& send) {
+  core_->exchange().piece_sent(now(), send.session, send.length);
   core_->settle(now());
   pump();
 }

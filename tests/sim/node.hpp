@@ -150,7 +150,7 @@ class Node {
   void run(const transfer::SendBlock& send);
   void run(const transfer::RecallBlocks&) {}  // they are on the link already
   /// Tells the core that a relayed block is out.
-  void relay_left(const transfer::SendBlock& send);
+  void piece_left(const transfer::SendBlock& send);
   void reject(const transfer::SendBlock& send);
   void fake_progress(FetchId id, std::uint64_t bytes);
   void run(const transfer::CloseSession& close);

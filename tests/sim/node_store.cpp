@@ -34,7 +34,7 @@ void Node::run(const transfer::VerifyChunk& verify) {
       }
     }
     const bool is_kept =
-        checked.verdict == ChunkVerdict::mismatch && verify.source == transfer::relay_source;
+        checked.verdict == ChunkVerdict::mismatch && verify.source == transfer::piece_source;
     if (is_kept && found) buffers_.try_emplace(key, variants);
     core_->exchange().chunk_verified(now, verify.swarm, verify.chunk, verify.source,
                                      checked.verdict, checked.blocks);

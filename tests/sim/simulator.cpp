@@ -540,8 +540,6 @@ bool pulls_done(Simulator& simulator) {
   return true;
 }
 
-bool are_offers_requested() { return std::getenv("WAGGLE_SIM_OFFERS") != nullptr; }
-
 std::vector<std::uint64_t> seeds(std::size_t count) {
   if (const char* one = std::getenv("WAGGLE_SIM_SEED")) return {std::strtoull(one, nullptr, 10)};
   if (const char* many = std::getenv("WAGGLE_SIM_SEEDS")) count = std::strtoull(many, nullptr, 10);

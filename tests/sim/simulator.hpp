@@ -23,9 +23,6 @@
 
 namespace waggle::sim {
 
-/// True if the environment has WAGGLE_SIM_OFFERS.
-[[nodiscard]] bool are_offers_requested();
-
 struct SimConfig {
   std::size_t node_count = 5;
   std::uint64_t seed = 1;
@@ -41,8 +38,7 @@ struct SimConfig {
   /// scratch. More seldom above observers_max nodes, so that a look stays as cheap per event.
   /// 0: never.
   std::uint64_t check_every = 64;
-  bool tests_links = false;                   ///< otherwise each node is told the rate of its link
-  bool uses_offers = are_offers_requested();  ///< the nodes announce gossip::offers_version
+  bool tests_links = false;  ///< otherwise each node is told the rate of its link
 };
 
 class Simulator;

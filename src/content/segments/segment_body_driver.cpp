@@ -178,9 +178,6 @@ void SegmentBody::open_reader(Slot& slot) {
                            (running->blob->has_bytes() || running->blob->is_under_way());
   slot.piece =
       is_arriving || slot.has_tried_holders ? std::nullopt : fetches_->held(object_, slot.index());
-  if (slot.piece && !is_sparse && !on_piece_ && slot.fetches_left == fetches_per_slot &&
-      fetches_->can_follow(object_, slot.index(), *slot.piece))
-    slot.piece.reset();
   if (slot.piece) {
     slot.has_tried_holders = true;
     fetches_->copies().open_segment(source.subject.item, lease_, slot.piece->digest);

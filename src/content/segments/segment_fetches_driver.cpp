@@ -47,14 +47,6 @@ std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
   return named->piece;
 }
 
-bool SegmentFetches::can_follow(const SourcedVersion& object, std::uint64_t index,
-                                const content::Piece& piece) const {
-  const auto known = deps_.store.known(piece.digest);
-  return known && known->source != content::Source::local && has_room() &&
-         object.source->control->is_segment_pulled(object.source->server,
-                                                   stand_in_for(object, index));
-}
-
 asio::awaitable<bool> SegmentFetches::locate(SourcedVersion object, std::uint64_t index) {
   if (held(object, index)) co_return true;
   const std::string name = segment_name(object.source->identity, index);

@@ -64,9 +64,6 @@ class SegmentFetches {
   /// The segment's blob, if a live node holds it. Does no I/O.
   [[nodiscard]] std::optional<content::Piece> held(const SourcedVersion& object,
                                                    std::uint64_t index);
-  /// True if this node lacks a held segment, and should fetch() it to follow another late node.
-  [[nodiscard]] bool can_follow(const SourcedVersion& object, std::uint64_t index,
-                                const content::Piece& piece) const;
   /// Asks the directory unless held() has the segment. Returns true if held() has it afterwards.
   boost::asio::awaitable<bool> locate(SourcedVersion object, std::uint64_t index);
   /// Makes bytes that this node has from elsewhere a blob.

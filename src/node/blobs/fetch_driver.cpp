@@ -29,7 +29,7 @@ using SteadyClock = std::chrono::steady_clock;
 constexpr std::size_t read_bytes = 256 * limits::KiB;
 /// Sent stripes wake a paused fetch. A fetch window that opens, or a session that stalls, is found
 /// by polling, and the link is idle until then.
-constexpr auto relay_look = std::chrono::milliseconds(5);
+constexpr auto pause_look = std::chrono::milliseconds(5);
 /// How a fetch waits for the running hash: FetchDriver::awaits_hash().
 constexpr auto hash_look = std::chrono::milliseconds(2);
 constexpr auto hash_wait_max = std::chrono::milliseconds(50);
@@ -64,8 +64,7 @@ struct FetchDriver::Fetch {
   bool canceled = false;
   bool store_failed = false;
   bool gave_up = false;  ///< the last request failed in a way that this node does not retry
-  std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
-  std::size_t next_read_max = SIZE_MAX;     ///< Exchange::read_bytes_max()
+  std::size_t next_read_max = SIZE_MAX;  ///< Exchange::read_bytes_max()
   /// The runs at the workers, each with its report once it is stored. Reports go out in order,
   /// because the exchange would take a gap for a skipped chunk and request that again.
   std::map<ChunkIndex, std::function<void()>> in_store;
@@ -652,32 +651,26 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_run(std::shared_ptr<F
     }
     const bool must_wait = note_received(*fetch, *run, *count);
     if (!fetch->canceled) deliver_chunks(fetch, *run);
-    if (must_wait) co_await wait_for_relay(fetch);
+    if (must_wait) co_await wait_out_pause(fetch);
   }
   co_return FetchEnd{FetchEnd::Kind::failed, {}};
 }
 
-// Not faster than it can be passed on: TCP's window slows upstream.
-asio::awaitable<void> FetchDriver::wait_for_relay(std::shared_ptr<Fetch> fetch) {
-  while (!fetch->canceled && !fetch->store_failed && waits_for_relay(*fetch)) {
-    fetch->wake.expires_after(relay_look);
+// TCP's window stops upstream meanwhile.
+asio::awaitable<void> FetchDriver::wait_out_pause(std::shared_ptr<Fetch> fetch) {
+  while (!fetch->canceled && !fetch->store_failed && is_paused(*fetch)) {
+    fetch->wake.expires_after(pause_look);
     co_await fetch->wake.async_wait(no_throw);
   }
-  fetch->relay_turn.reset();
 }
 
-void FetchDriver::relay_moved() {
-  for (const auto& [id, fetch] : fetches_) {
-    if (fetch->relay_turn) fetch->wake.cancel();
-  }
-}
-
-bool FetchDriver::waits_for_relay(Fetch& fetch) {
+bool FetchDriver::is_paused(Fetch& fetch) {
+  bool is_paused = false;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
-    fetch.relay_turn = exchange.relay_turn(now, fetch.command.fetch, fetch.relay_turn);
-    if (!fetch.relay_turn) fetch.next_read_max = exchange.read_bytes_max(now, fetch.command.fetch);
+    is_paused = exchange.is_fetch_paused(now, fetch.command.fetch);
+    if (!is_paused) fetch.next_read_max = exchange.read_bytes_max(now, fetch.command.fetch);
   });
-  return fetch.relay_turn.has_value();
+  return is_paused;
 }
 
 bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count) {
@@ -695,9 +688,8 @@ bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count)
   fetch.received += count;
   if (fresh_) fresh_(command.swarm, run.offset, bytes);
   const std::size_t before = run.filled - count;
-  const bool has_frame =
-      run.filled / limits::relay_frame_bytes > before / limits::relay_frame_bytes ||
-      run.filled == run.buffer->size();
+  const bool has_frame = run.filled / limits::cell_bytes > before / limits::cell_bytes ||
+                         run.filled == run.buffer->size();
   if (!fetch.request || !fetch.request->is_from_cache())
     metrics_.add_bytes(fetch.target.protocol, ops::ByteSource::upstream, count);
   if (!has_frame) return false;
@@ -706,6 +698,7 @@ bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count)
   const std::uint64_t backlog_min = command.stream_end > 0 ? limits::block_bytes / 2 : read_bytes;
   const bool is_behind = (command.stream_end > 0 || fetch.is_behind) &&
                          (!fetch.request || fetch.request->unread() > backlog_min);
+  bool is_paused = false;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     if (has_head)
       exchange.head_hashed(now, command.fetch,
@@ -714,9 +707,9 @@ bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count)
       exchange.fetch_bytes(now, command.fetch, chunk, filled);
     });
     exchange.fetch_progress(now, command.fetch, fetch.received, is_behind);
-    fetch.relay_turn = exchange.relay_turn(now, command.fetch);
+    is_paused = exchange.is_fetch_paused(now, command.fetch);
   });
-  return fetch.relay_turn.has_value();
+  return is_paused;
 }
 
 void FetchDriver::deliver_chunks(const std::shared_ptr<Fetch>& fetch, Run& run) {
@@ -767,7 +760,8 @@ void FetchDriver::report_chunks(Fetch& fetch, ChunkIndex first,
         ways->second.deliveries.add(chunk, fetch.object.value_or(""),
                                     was_missing && exchange.has_chunk(swarm, chunk));
     });
-    payload_.take_back_buffer(fetch.command.swarm, chunk, buffer);  // relays now read the store
+    payload_.take_back_buffer(fetch.command.swarm, chunk,
+                              buffer);  // pieces now come from the store
     fetch.memory.storing.give_back(fetch.layout.chunk_size(chunk));
   }
   admit_waiting();

@@ -83,8 +83,6 @@ class FetchDriver {
   void cancel(const transfer::CancelFetch& command);
   /// The swarm's file is open: a fetch that waited for the size may go on.
   void blob_opened(SwarmId swarm);
-  /// Relayed bytes left: a fetch whose chunks wait to be passed on may go on.
-  void relay_moved();
   /// @param names  learns where proven layers came from; must outlive all fetches
   void name_storage_in(mirror::StorageNames& names) { storage_names_ = &names; }
   void swarm_proven(SwarmId swarm, const content::Piece& blob);
@@ -148,8 +146,8 @@ class FetchDriver {
   /// @return true if more is waiting to be relayed than should be
   [[nodiscard]] bool note_received(Fetch& fetch, const Run& run, std::size_t count);
   /// Whether it must, for relayed bytes that were here first.
-  [[nodiscard]] bool waits_for_relay(Fetch& fetch);
-  boost::asio::awaitable<void> wait_for_relay(std::shared_ptr<Fetch> fetch);
+  [[nodiscard]] bool is_paused(Fetch& fetch);
+  boost::asio::awaitable<void> wait_out_pause(std::shared_ptr<Fetch> fetch);
   boost::asio::awaitable<bool> wait(std::shared_ptr<Fetch> fetch, std::function<bool()> ready);
   /// Gives the run's complete chunks to the workers.
   void deliver_chunks(const std::shared_ptr<Fetch>& fetch, Run& run);

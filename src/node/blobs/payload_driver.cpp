@@ -232,7 +232,7 @@ void PayloadDriver::take_back_buffer(SwarmId swarm, ChunkIndex chunk,
 }
 
 std::optional<Bytes> PayloadDriver::head_of(const transfer::HeadReady& event) const {
-  const auto found = buffers_.find({event.swarm, ChunkIndex{0}, transfer::relay_source});
+  const auto found = buffers_.find({event.swarm, ChunkIndex{0}, transfer::piece_source});
   if (found == buffers_.end()) return std::nullopt;
   Bytes room(transfer::head_bytes);
   const ByteView head = found->second.join(room);
@@ -263,7 +263,7 @@ void PayloadDriver::verify_chunk(
   auto verified = while_open(
       command.swarm, [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
                       done = std::move(done)](transfer::CheckedChunk checked) {
-        const bool may_be_mended = std::get<SessionId>(key) == transfer::relay_source;
+        const bool may_be_mended = std::get<SessionId>(key) == transfer::piece_source;
         if (checked.verdict == ChunkVerdict::mismatch && may_be_mended) {
           buffers_.try_emplace(key, std::move(*taken));
         }

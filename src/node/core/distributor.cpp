@@ -136,7 +136,8 @@ void Distributor::leave(TimePoint now) {
 }
 
 void Distributor::session_opened(TimePoint now, SessionId session, const NodeId& peer,
-                                 const std::optional<Endpoint>& remote, bool is_wide) {
+                                 const std::optional<Endpoint>& remote, bool is_wide,
+                                 bool has_offers) {
   now_ = now;
   dialling_.erase(peer);
   remotes_.erase(peer);
@@ -146,7 +147,7 @@ void Distributor::session_opened(TimePoint now, SessionId session, const NodeId&
   sessions_[session] = peer;
   nodes_[peer] = session;
   gossip_.note_contact(now, peer);
-  exchange_.session_opened(now, session, peer, is_wide);
+  exchange_.session_opened(now, session, peer, is_wide, has_offers);
   // The new one first: swarms that were on the old one go on there at once.
   if (replaced) {
     sessions_.erase(*replaced);
@@ -537,11 +538,6 @@ std::span<const NodeId> Distributor::registrar_candidates() const {
 bool Distributor::is_live(const NodeId& node) const {
   const gossip::Member* member = gossip_.find(node);
   return member != nullptr && member->compatible && gossip::is_live(member->state);
-}
-
-bool Distributor::takes_whole_chunks(const NodeId& node) const {
-  const gossip::Member* member = gossip_.find(node);
-  return member != nullptr && member->version_max >= chunk_shares_version;
 }
 
 bool Distributor::knows_ranges(const NodeId& node) const {

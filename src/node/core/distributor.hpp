@@ -76,8 +76,8 @@ inline constexpr std::uint8_t reports_version = 4;
 inline constexpr std::uint8_t directory_version = 4;
 /// From this protocol version on, members tell each other of writes to backed buckets.
 inline constexpr std::uint8_t write_sync_version = 5;
-/// From this version on, members divide a holder's blob by whole chunks on fast links.
-inline constexpr std::uint8_t chunk_shares_version = 5;
+/// From this version on, members offer and take pieces, and push nothing.
+inline constexpr std::uint8_t offers_version = 7;
 /// From this version on, members take several claim messages in one datagram.
 inline constexpr std::uint8_t claim_bundles_version = 5;
 /// From this protocol version on, members have the table of name records.
@@ -118,7 +118,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   /// The driver keeps at most one session per peer; a second one replaces the first.
   /// @param remote  the peer's end: the session is closed when the peer stops advertising it
   void session_opened(TimePoint now, SessionId session, const NodeId& peer,
-                      const std::optional<Endpoint>& remote = std::nullopt, bool is_wide = false);
+                      const std::optional<Endpoint>& remote = std::nullopt, bool is_wide = false,
+                      bool has_offers = true);
   void session_closed(TimePoint now, SessionId session);
   void dial_failed(TimePoint now, const NodeId& peer);
   void handle_control(TimePoint now, SessionId session, ByteView frame, bool is_checked = false);
@@ -234,9 +235,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }
-  bool takes_whole_chunks(const NodeId& node) const override;
   bool knows_ranges(const NodeId& node) const override;
-  bool uses_offers() const override { return gossip_.cluster_version() >= gossip::offers_version; }
+  bool has_relay_members() const override { return gossip_.cluster_version() < offers_version; }
   bool is_paused(TimePoint now) const override { return pause_.is_paused(now); }
   bool offers(TimePoint now, const Digest& digest, std::string_view origin) const override {
     return (!is_paused(now) || inventory_.holds().is_held(digest)) &&

@@ -269,12 +269,10 @@ void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& bod
     if (news->request == want_request_) note_answer(now, from);
     const auto slow = news->wanters.end() - static_cast<std::ptrdiff_t>(news->slow);
     const auto partial = slow - static_cast<std::ptrdiff_t>(news->partial);
-    outputs_.push_back(ClaimsEvent(SwarmNews{tag_,
-                                             news->size,
-                                             {news->wanters.begin(), partial},
-                                             {slow, news->wanters.end()},
-                                             news->holders,
-                                             {partial, slow}}));
+    SwarmNews event{
+        tag_, news->size, {news->wanters.begin(), partial}, news->holders, {partial, slow}};
+    event.wanters.insert(event.wanters.end(), slow, news->wanters.end());
+    outputs_.push_back(ClaimsEvent(std::move(event)));
   } else if (const auto* grant = std::get_if<GrantMessage>(&body)) {
     handle_grant(now, from, *grant);
   } else if (const auto* vote = std::get_if<VoteMessage>(&body)) {

@@ -80,10 +80,10 @@ void put_nodes(MsgWriter& out, const std::vector<NodeId>& nodes) {
   out.bin(joined);
 }
 
-void put_names(MsgWriter& out, const std::vector<HopName>& names) {
-  Bytes joined(names.size() * sizeof(HopName));
+void put_names(MsgWriter& out, const std::vector<ShortName>& names) {
+  Bytes joined(names.size() * sizeof(ShortName));
   for (std::size_t i = 0; i < names.size(); ++i)
-    store_le(std::span(joined).subspan(i * sizeof(HopName)), names[i]);
+    store_le(std::span(joined).subspan(i * sizeof(ShortName)), names[i]);
   out.bin(joined);
 }
 
@@ -100,8 +100,8 @@ std::vector<Item> get_joined(MsgReader& in, std::size_t count_max, Read read) {
   return items;
 }
 
-std::vector<HopName> get_names(MsgReader& in, std::size_t count_max) {
-  return get_joined<HopName>(in, count_max, load_le<HopName>);
+std::vector<ShortName> get_names(MsgReader& in, std::size_t count_max) {
+  return get_joined<ShortName>(in, count_max, load_le<ShortName>);
 }
 
 std::vector<NodeId> get_nodes(MsgReader& in, std::size_t count_max) {
@@ -263,7 +263,7 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
       WantMessage m{in.uint(), in.uint(), in.uint(), get_wanted_size(in), get_done(in), {}};
       m.claims = get_items<ExtentClaim>(in, get_claim);
       m.received = in.uint();
-      m.banned = static_cast<HopName>(in.uint(UINT32_MAX));
+      m.banned = static_cast<ShortName>(in.uint(UINT32_MAX));
       m.is_partial = in.remaining() > 0 && in.boolean();
       return m;
     }

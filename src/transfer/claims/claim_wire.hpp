@@ -8,7 +8,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
-#include "transfer/relay/hop_name.hpp"
+#include "transfer/claims/short_name.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -52,7 +52,7 @@ struct WantMessage {
   DoneWindow done;
   std::vector<ExtentClaim> claims;  ///< what it is fetching: rebuilds a new registrar's table
   std::uint64_t received = 0;       ///< bytes of the blob that have come to it, from anywhere
-  HopName banned = 0;               ///< whom it banned last; 0: nobody
+  ShortName banned = 0;             ///< whom it banned last; 0: nobody
   bool is_partial = false;          ///< see WantState; sent only if true
 };
 struct ClaimMessage {
@@ -99,9 +99,10 @@ struct UnwantMessage {
 struct NewsMessage {
   std::uint64_t request = 0;
   std::optional<std::uint64_t> size;
-  std::vector<HopName> wanters;
+  std::vector<ShortName> wanters;
   std::vector<NodeId> holders;
-  std::uint32_t slow = 0;     ///< so many of `wanters`, the last ones, get the blob slowly
+  std::uint32_t slow =
+      0;  ///< so many of `wanters`, the last ones, are slow; only older releases say so
   std::uint32_t partial = 0;  ///< so many before those are partial; sent only if not 0
 };
 struct GrantMessage {

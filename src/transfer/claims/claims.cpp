@@ -67,7 +67,7 @@ struct Claims::Impl {
                          const ClaimBody& body);
   void answer_denied(const NodeId& to, const SwarmTag& tag, const std::vector<ExtentClaim>& denied);
   void tell_grants(const SwarmTag& tag, const std::vector<ClaimTable::Granted>& granted);
-  void send_news(TimePoint now, const NodeId& to, const SwarmTag& tag, const WantMessage& want,
+  void send_news(const NodeId& to, const SwarmTag& tag, const WantMessage& want,
                  const ClaimTable& table);
   void serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable& table);
   void make_room(TimePoint now, const NodeId& from);
@@ -196,41 +196,22 @@ void Claims::Impl::serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable&
   table_deadlines.set(tag, table.next_deadline());
 }
 
-void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& tag,
-                             const WantMessage& want, const ClaimTable& table) {
+void Claims::Impl::send_news(const NodeId& to, const SwarmTag& tag, const WantMessage& want,
+                             const ClaimTable& table) {
   NewsMessage news{want.request, table.size(), {}, table.holders()};
   std::erase(news.holders, to);
   std::vector<NodeId> wanters = table.wanters();
   std::erase(wanters, to);
-  // Where a crowd draws on holders, the first by id take the shares, and all know who they are.
-  const bool is_large = candidates.size() > limits::small_cluster_max;
-  const bool has_takers = is_large && !table.waits(to);
-  const std::size_t takers = has_takers ? std::min(wanters.size(), limits::share_takers_max) : 0;
-  const bool is_taker = takers > 0 && to < wanters[takers - 1];
-  const auto others = std::span(wanters).subspan(takers);
-  const std::size_t near = is_large ? std::min(others.size(), config.tuning.news_sample / 2) : 0;
-  std::ranges::partial_sort(others, others.begin() + static_cast<std::ptrdiff_t>(near), {},
+  // Half of the sample are the nearest, so that the swarms of different blobs share sessions.
+  const std::size_t near = std::min(wanters.size(), config.tuning.news_sample / 2);
+  std::ranges::partial_sort(wanters, wanters.begin() + static_cast<std::ptrdiff_t>(near), {},
                             [&](const NodeId& node) { return peer_distance(to, node); });
-  prng.shuffle(others.subspan(near));
-  // Who fetches, or takes shares, begins the chains of all the others.
-  if (want.claims.empty() && !is_taker)
-    wanters.resize(std::min(wanters.size(), takers + config.tuning.news_sample));
-  auto told = wanters.begin();
-  do {
-    const auto left = static_cast<std::size_t>(wanters.end() - told);
-    const auto end = told + static_cast<std::ptrdiff_t>(std::min(left, news_wanters_max));
-    const auto slow =
-        std::partition(told, end, [&](const NodeId& node) { return !table.is_slow(now, node); });
-    const auto partial =
-        std::partition(told, slow, [&](const NodeId& node) { return !table.is_partial(node); });
-    news.slow = static_cast<std::uint32_t>(end - slow);
-    news.partial = static_cast<std::uint32_t>(slow - partial);
-    news.wanters.clear();
-    std::transform(told, end, std::back_inserter(news.wanters), hop_name);
-    send(to, tag, news);
-    news.holders.clear();
-    told = end;
-  } while (told != wanters.end());
+  prng.shuffle(std::span(wanters).subspan(near));
+  wanters.resize(std::min({wanters.size(), config.tuning.news_sample, news_wanters_max}));
+  const auto is_whole = [&](const NodeId& node) { return !table.is_partial(node); };
+  news.partial = static_cast<std::uint32_t>(std::ranges::partition(wanters, is_whole).size());
+  std::ranges::transform(wanters, std::back_inserter(news.wanters), short_name);
+  send(to, tag, std::move(news));
 }
 
 void Claims::Impl::registrar_message(TimePoint now, const NodeId& from, const SwarmTag& tag,
@@ -239,7 +220,7 @@ void Claims::Impl::registrar_message(TimePoint now, const NodeId& from, const Sw
   std::vector<ExtentClaim> denied;
   if (const auto* want = std::get_if<WantMessage>(&body)) {
     table.want(now, from, *want, denied);
-    send_news(now, from, tag, *want, table);
+    send_news(from, tag, *want, table);
   } else if (const auto* claim = std::get_if<ClaimMessage>(&body)) {
     const std::uint64_t before = table.takeovers();
     std::vector<ClaimTable::Granted> granted_now;
@@ -271,10 +252,10 @@ void Claims::Impl::answer_unbelieved(TimePoint now, const NodeId& from, const Sw
   if (is_alone && table.holders().empty()) return;
   std::vector<ExtentClaim> denied;
   if (const auto* want = std::get_if<WantMessage>(&body)) {
-    WantMessage bare;  // without a pace it is listed as slow, so nobody has it pass stripes on
+    WantMessage bare;  // its claims and its pace are not believed
     bare.incarnation = want->incarnation;
     table.want(now, from, bare, denied);
-    send_news(now, from, tag, *want, table);
+    send_news(from, tag, *want, table);
     denied = want->claims;
   } else if (const auto* claim = std::get_if<ClaimMessage>(&body)) {
     if (claim->count > 0) send(from, tag, GrantMessage{claim->request, {}});

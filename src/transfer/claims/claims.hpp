@@ -12,8 +12,8 @@
 #include "base/time.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims_tuning.hpp"
+#include "transfer/claims/short_name.hpp"
 #include "transfer/permits/permits_tuning.hpp"
-#include "transfer/relay/hop_name.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -69,10 +69,9 @@ struct ExtentRevoked {
 struct SwarmNews {
   SwarmTag tag;
   std::optional<std::uint64_t> size;
-  std::vector<HopName> wanters;  ///< others: all of them in turn for a claimant, some for the rest
-  std::vector<HopName> slow;     ///< others that get the blob slowly: not in `wanters`
-  std::vector<NodeId> holders;   ///< nodes that said they completed it, at most 16
-  std::vector<HopName> partial{};  ///< see WantState::is_partial: not in `wanters`
+  std::vector<ShortName> wanters;    ///< a sample of the others
+  std::vector<NodeId> holders;       ///< nodes that said they completed it, at most 16
+  std::vector<ShortName> partial{};  ///< see WantState::is_partial: not in `wanters`
 };
 /// Nobody of the trio answered for 2 s, nor of the next three: the caller fetches without a claim
 /// (liveness beats egress).
@@ -98,8 +97,8 @@ struct WantState {
       0;                     ///< what this node has taken from this origin so far, all blobs
   std::uint32_t demand = 0;  ///< extents it would start now; 0 = only listens
   bool holders_failed =
-      false;           ///< every holder tried has rejected, is banned or made no progress for 1 s
-  HopName banned = 0;  ///< whom this node banned last; 0: nobody
+      false;             ///< every holder tried has rejected, is banned or made no progress for 1 s
+  ShortName banned = 0;  ///< whom this node banned last; 0: nobody
   bool logged_in = false;  ///< to the registry, for this blob
   /// It wants only the ranges that it names to the other wanters, so its rate means nothing.
   bool is_partial = false;

@@ -137,7 +137,7 @@ struct ClaimsTuning {
   /// Only this many blobs at once use the short first `want_intervals`; with more, WANTs would be
   /// most of the traffic.
   std::size_t fast_start_blobs_max = 16;
-  /// How many other wanters NEWS names to a node without a claim, which needs only a few peers.
+  /// How many other wanters NEWS names. Others connect to the node by themselves.
   std::size_t news_sample = 32;
   /// An unused claim table is dropped after this time.
   Duration table_ttl = std::chrono::minutes(10);

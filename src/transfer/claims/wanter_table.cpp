@@ -150,7 +150,7 @@ std::uint32_t WanterTable::available_prefix() const {
   return prefix;
 }
 
-// A false verdict is costly, because the relay also routes stripes around a slow node. So the first
+// A false verdict is costly, because a slow node loses its claims. So the first
 // window starts with the first bytes, which are late on a busy machine or when many nodes start.
 bool WanterTable::measure(TimePoint now, Download& download, std::uint64_t received,
                           std::uint64_t fetched) const {
@@ -191,12 +191,12 @@ void WanterTable::update_slow_rate(TimePoint now) {
   slow_rate_ = tuning_.slow_rate_share * median(std::move(rates));
 }
 
-std::vector<NodeId> WanterTable::accuse(Wanter& accuser, HopName name) {
+std::vector<NodeId> WanterTable::accuse(Wanter& accuser, ShortName name) {
   std::vector<NodeId> accused;
-  const HopName before = std::exchange(accuser.accuses, name);
+  const ShortName before = std::exchange(accuser.accuses, name);
   if (before == name) return accused;
   for (auto& [node, wanter] : wanters_) {
-    if (hop_name(node) != name && hop_name(node) != before) continue;
+    if (short_name(node) != name && short_name(node) != before) continue;
     wanter.is_accused = has_enough_accusers(node);
     if (wanter.is_accused) accused.push_back(node);
   }
@@ -204,7 +204,7 @@ std::vector<NodeId> WanterTable::accuse(Wanter& accuser, HopName name) {
 }
 
 bool WanterTable::has_enough_accusers(const NodeId& node) const {
-  const HopName name = hop_name(node);
+  const ShortName name = short_name(node);
   const auto accusers = std::ranges::count_if(wanters_, [&](const auto& entry) {
     return entry.second.accuses == name && entry.first != node;
   });

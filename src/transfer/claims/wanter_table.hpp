@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims_tuning.hpp"
-#include "transfer/relay/hop_name.hpp"
+#include "transfer/claims/short_name.hpp"
 
 #include <cstdint>
 #include <map>
@@ -47,7 +47,7 @@ class WanterTable {
     bool logged_in = false;
     bool is_partial = false;  ///< it has no `download`
     Download download;
-    HopName accuses = 0;  ///< the node that it banned last
+    ShortName accuses = 0;  ///< the node that it banned last
     bool is_accused = false;
     std::optional<Request> waiting;
     std::uint64_t answered_request = 0;  ///< a retry of this request gets `answer` again
@@ -110,7 +110,7 @@ class WanterTable {
   bool measure(TimePoint now, Download& download, std::uint64_t received,
                std::uint64_t fetched) const;
   void update_slow_rate(TimePoint now);
-  [[nodiscard]] std::vector<NodeId> accuse(Wanter& accuser, HopName name);
+  [[nodiscard]] std::vector<NodeId> accuse(Wanter& accuser, ShortName name);
   [[nodiscard]] bool has_enough_accusers(const NodeId& node) const;
 
   const WanterTuning& tuning_;

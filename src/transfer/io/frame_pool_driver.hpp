@@ -24,7 +24,7 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
 
   /// As SharedBytes::allocate. The buffer returns here when its last owner lets go.
   [[nodiscard]] std::pair<SharedBytes, MutableByteView> allocate(std::size_t size) {
-    if (size != limits::block_bytes && size != limits::relay_frame_bytes)
+    if (size != limits::block_bytes && size != limits::cell_bytes)
       return SharedBytes::allocate(size);
     const MutableByteView place(take(size).release(), size);
     std::shared_ptr<std::byte> owner(

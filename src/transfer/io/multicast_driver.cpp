@@ -87,8 +87,8 @@ void MulticastDriver::send_control(Bytes message) {
   write_soon();
 }
 
-void MulticastDriver::send_payload(const PayloadHeader& header, PayloadSource source, bool gently) {
-  queue_.emplace_back(Frame{header, std::move(source), gently});
+void MulticastDriver::send_payload(const PayloadHeader& header, PayloadSource source) {
+  queue_.emplace_back(Frame{header, std::move(source)});
   write_soon();
 }
 
@@ -116,9 +116,9 @@ void MulticastDriver::write() {
     // Whatever else went wrong, the datagram is lost, as on a link.
     stats_.sent_bytes += waiting_.size();
     const TimePoint now = steady_now();
-    const Duration rest = std::max(config_.upload->spend(now, waiting_.size()),
-                                   pace_.sent(now, waiting_.size(), is_gentle_)) -
-                          now;
+    const Duration rest =
+        std::max(config_.upload->spend(now, waiting_.size()), pace_.sent(now, waiting_.size())) -
+        now;
     waiting_.clear();
     if (rest > Duration{0}) return write_at(now + rest);
   }
@@ -146,8 +146,7 @@ Bytes MulticastDriver::next_datagram() {
   }
   Frame* frame = queue_.empty() ? nullptr : std::get_if<Frame>(&queue_.front());
   if (frame == nullptr) return sealer_->seal(messages, nullptr, {});
-  const auto [header, source, gently] = std::move(*frame);
-  is_gentle_ = gently;
+  const auto [header, source] = std::move(*frame);
   queue_.pop_front();
   Bytes room(header.length);
   const auto data = source(0, room);

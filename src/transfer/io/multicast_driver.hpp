@@ -1,5 +1,5 @@
 // The cluster's multicast group for fresh chunks: one datagram reaches all members that listen.
-// What is lost stays lost: the core asks for it on sessions. Page: docs/reference/wire-transfer.md,
+// What is lost stays lost: peers offer it on sessions. Page: docs/reference/wire-transfer.md,
 // "Multicast"; decision D-178.
 #pragma once
 
@@ -70,9 +70,8 @@ class MulticastDriver {
 
   /// @pre message.size() + 4 <= multicast_control_bytes_max
   void send_control(Bytes message);
-  /// @param gently  at half the usual rate, so that links have room for others
-  /// @pre header.length <= limits::relay_frame_bytes
-  void send_payload(const PayloadHeader& header, PayloadSource source, bool gently);
+  /// @pre header.length <= limits::cell_bytes
+  void send_payload(const PayloadHeader& header, PayloadSource source);
 
   [[nodiscard]] const MulticastStats& stats() const { return stats_; }
 
@@ -80,7 +79,6 @@ class MulticastDriver {
   struct Frame {
     PayloadHeader header;
     PayloadSource source;
-    bool gently = false;
   };
   using Item = std::variant<Bytes, Frame>;
 
@@ -101,9 +99,8 @@ class MulticastDriver {
   GroupOpener opener_;
   std::shared_ptr<UdpSocket> socket_;
   boost::asio::steady_timer turn_;  ///< when the upload rate allows more
-  std::deque<Item> queue_;          ///< bounded by UplinkTuning::queue_bytes_max in the core
+  std::deque<Item> queue_;          ///< bounded by MulticastGroup::has_room
   Bytes waiting_;                   ///< sealed, and the socket takes nothing
-  bool is_gentle_ = false;          ///< so the last frame leaves, and what follows it
   bool is_writing_ = false;         ///< a write is due, or waits
   LinkPace pace_;
   MulticastStats stats_;

@@ -67,18 +67,18 @@ std::optional<SendQueue::Wakes> SendQueue::push_control(Bytes message) {
 }
 
 std::optional<SendQueue::Wakes> SendQueue::push_payload(const PayloadHeader& header,
-                                                        PayloadSource source, bool is_prefetch) {
+                                                        PayloadSource source) {
   WAGGLE_ASSERT(header.length <= limits::wide_frame_bytes_max);
   auto frame = std::make_shared<OutgoingFrame>(header, std::move(source));
   const std::lock_guard lock(mutex_);
   bytes_ += wire_bytes_of(*frame);
   const auto goes_first = [&](const Queued& queued) {
     // On a slow link, a test would time out behind the blocks that peers have requested.
-    const bool overtakes = header.tag == link_test_tag || (queued.is_prefetch && !is_prefetch);
-    return !overtakes || queued.next_record > 0 || queued.frame->header().tag == header.tag;
+    return header.tag != link_test_tag || queued.next_record > 0 ||
+           queued.frame->header().tag == header.tag;
   };
   payloads_.insert(std::find_if(payloads_.rbegin(), payloads_.rend(), goes_first).base(),
-                   {std::move(frame), controls_pushed_, is_prefetch});
+                   {std::move(frame), controls_pushed_});
   if (bytes_ > shared_->config.send_queue_bytes_max) return std::nullopt;
   return deal();
 }

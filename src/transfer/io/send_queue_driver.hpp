@@ -33,7 +33,6 @@ struct TcpShared {
   std::atomic<std::uint64_t> received_bytes = 0;
   std::atomic<std::size_t> control_bytes = 0;  ///< control messages queued, all sessions
   std::atomic<std::size_t> early_bytes = 0;    ///< received before their turn, all sessions
-  std::atomic<std::uint64_t> hurries = 0;      ///< calls of TcpDriver::read_at_once()
 };
 
 /// A payload frame whose records may be sealed on several threads.
@@ -79,8 +78,8 @@ class SendQueue {
 
   /// nullopt: a limit is exceeded, and the session must be closed.
   [[nodiscard]] std::optional<Wakes> push_control(Bytes message);
-  [[nodiscard]] std::optional<Wakes> push_payload(const PayloadHeader& header, PayloadSource source,
-                                                  bool is_prefetch);
+  [[nodiscard]] std::optional<Wakes> push_payload(const PayloadHeader& header,
+                                                  PayloadSource source);
   /// See TcpDriver::recall_payload.
   std::size_t recall(const SwarmTag& tag, ChunkIndex chunk);
   void clear();
@@ -112,7 +111,6 @@ class SendQueue {
   struct Queued {
     std::shared_ptr<OutgoingFrame> frame;
     std::uint64_t controls_before = 0;
-    bool is_prefetch = false;
     std::uint32_t next_record = 0;
   };
   struct Writer {

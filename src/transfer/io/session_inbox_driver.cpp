@@ -25,7 +25,7 @@ void SessionInbox::add(std::vector<SessionEvent>& events,
   const TimePoint now = steady_now();
   if (events_.empty()) oldest_ = now;
   for (SessionEvent& event : events) {
-    if (count(now, event, is_home)) is_due_ = true;
+    if (count(event, is_home)) is_due_ = true;
     events_.push_back(std::move(event));
   }
   events.clear();
@@ -34,24 +34,16 @@ void SessionInbox::add(std::vector<SessionEvent>& events,
   if (!std::exchange(is_watched_, true)) watch(caller, oldest_ + tuning_.delay_max);
 }
 
-bool SessionInbox::count(TimePoint now, const SessionEvent& event, bool is_home) {
+bool SessionInbox::count(const SessionEvent& event, bool is_home) {
   bytes_ += sizeof(SessionEvent);
   const auto* left = std::get_if<PayloadLeft>(&event.what);
   const auto* payload = std::get_if<PayloadReceived>(&event.what);
-  const auto is_wide_stripe = [](const auto* frame) {
-    return frame != nullptr && frame->header.relayed && frame->header.length > limits::block_bytes;
-  };
-  if (is_wide_stripe(left) || is_wide_stripe(payload)) wide_until_ = now + tuning_.wide_for;
-  const bool is_quiet = now >= wide_until_;
-  if (left != nullptr) return is_home || (left->header.relayed && is_quiet);
-  if (const auto* control = std::get_if<ControlReceived>(&event.what)) {
+  if (left != nullptr) return is_home || left->header.relayed;
+  if (const auto* control = std::get_if<ControlReceived>(&event.what))
     bytes_ += control->message.size();
-    return is_home || is_quiet;
-  }
   if (payload == nullptr) return true;
   bytes_ += payload->header.length;
-  if (is_wide_stripe(payload)) return is_home;
-  // A shorter frame ends a blob, or is part of a stripe that others wait for.
+  // A shorter frame ends a blob.
   if (payload->header.relayed || payload->header.length < limits::block_bytes) return true;
   const auto hold = holds_.find(event.session);
   return hold == holds_.end() || ++hold->second.blocks >= hold->second.blocks_max;

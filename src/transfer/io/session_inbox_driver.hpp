@@ -56,8 +56,7 @@ struct SessionEvent {
 
 /// Events keep their order. Most wake the driver's thread at once. These may wait for
 /// InboxTuning::delay_max: the report that a requested block has left, which the core only counts;
-/// a received block while enough others are still to come (expect()); wide stripes; and, while
-/// these flow, control messages and all such reports.
+/// and a received block while enough others are still to come (expect()).
 class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
  public:
   /// Called on `home`. It may move from the events.
@@ -88,7 +87,7 @@ class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
   };
 
   /// Counts the event. @return true if it must be delivered now. @pre mutex_ is held
-  [[nodiscard]] bool count(TimePoint now, const SessionEvent& event, bool is_home);
+  [[nodiscard]] bool count(const SessionEvent& event, bool is_home);
   /// Releases the lock, and has due events delivered unless that is under way.
   void wake(std::unique_lock<std::mutex> lock);
   void watch(const boost::asio::any_io_executor& executor, TimePoint until);
@@ -103,8 +102,7 @@ class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
   mutable std::mutex mutex_;  ///< guards all below
   std::vector<SessionEvent> events_;
   std::size_t bytes_ = 0;
-  TimePoint oldest_{};      ///< when the first of events_ came
-  TimePoint wide_until_{};  ///< wide stripes flow
+  TimePoint oldest_{};  ///< when the first of events_ came
   std::map<SessionId, Hold> holds_;
   std::vector<std::function<void()>> paused_;
   bool is_due_ = false;

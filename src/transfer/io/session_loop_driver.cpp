@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <utility>
 
+#include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -55,6 +56,16 @@ KernelTcpInfo tcp_info_of(int socket) {
   return info;
 }
 
+/// What TCP has not sent yet, and what waits in the queues of the network device.
+std::uint64_t bytes_in_host(int socket) {
+  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t size = sizeof(memory);
+  static_cast<void>(::getsockopt(socket, SOL_SOCKET, SO_MEMINFO, memory.data(), &size));
+  int unsent = 0;
+  if (memory[SK_MEMINFO_WMEM_QUEUED] > 0) static_cast<void>(::ioctl(socket, SIOCOUTQNSD, &unsent));
+  return memory[SK_MEMINFO_WMEM_ALLOC] + static_cast<std::uint64_t>(unsent);
+}
+
 /// The socket's totals.
 SendSample send_counters(int socket) {
   const KernelTcpInfo info = tcp_info_of(socket);
@@ -88,7 +99,7 @@ SessionLoop::SessionLoop(boost::asio::any_io_executor home,
                          std::shared_ptr<TcpShared> shared)
     : home_(std::move(home)), executor_(executor), resources_(std::make_shared<LoopResources>()) {
   resources_->executor = executor;
-  resources_->poll = std::make_shared<SocketPoll>(executor, shared->config.tuning.reads);
+  resources_->poll = std::make_shared<SocketPoll>(executor);
   resources_->shared = std::move(shared);
 }
 
@@ -142,6 +153,7 @@ SessionHandle::SessionHandle(SessionId id, NewConnection first, bool outgoing,
       psk_(first.secrets.psk),
       token_(first.secrets.token),
       is_wide_(first.secrets.is_wide),
+      has_offers_(first.secrets.has_offers),
       shared_(std::move(shared)),
       connections_max_(first.secrets.connections_max),
       sending_(std::make_shared<SendQueue>(shared_, first.id)),
@@ -162,9 +174,8 @@ void SessionHandle::send_control(Bytes message) {
   if (!closed_) wake(sending_->push_control(std::move(message)));
 }
 
-void SessionHandle::send_payload(const PayloadHeader& header, PayloadSource source,
-                                 bool is_prefetch) {
-  if (!closed_) wake(sending_->push_payload(header, std::move(source), is_prefetch));
+void SessionHandle::send_payload(const PayloadHeader& header, PayloadSource source) {
+  if (!closed_) wake(sending_->push_payload(header, std::move(source)));
 }
 
 void SessionHandle::wake(const std::optional<SendQueue::Wakes>& wakes) {
@@ -256,6 +267,14 @@ void SessionHandle::observe_path() {
   const TimePoint now = steady_now();
   if (queued_bytes() > 0) path_.note_send(now);
   path_.observe(now, readings);
+}
+
+std::uint64_t SessionHandle::waiting_bytes() const {
+  std::uint64_t bytes = queued_bytes();
+  for (const Connection& connection : connections_) {
+    if (const auto socket = connection.socket.lock()) bytes += bytes_in_host(socket->get());
+  }
+  return bytes;
 }
 
 void SessionHandle::reset_on_close() {

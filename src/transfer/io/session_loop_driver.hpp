@@ -92,7 +92,7 @@ class SessionHandle {
                 std::shared_ptr<TcpShared> shared, Closed closed);
 
   void send_control(Bytes message);
-  void send_payload(const PayloadHeader& header, PayloadSource source, bool is_prefetch);
+  void send_payload(const PayloadHeader& header, PayloadSource source);
   std::size_t recall_payload(const SwarmTag& tag, ChunkIndex chunk) {
     return sending_->recall(tag, chunk);
   }
@@ -133,6 +133,7 @@ class SessionHandle {
   [[nodiscard]] const SecretKey& psk() const { return psk_; }
   [[nodiscard]] const SessionToken& token() const { return token_; }
   [[nodiscard]] bool is_wide() const { return is_wide_; }
+  [[nodiscard]] bool has_offers() const { return has_offers_; }
   [[nodiscard]] bool outgoing() const { return outgoing_; }
   /// The endpoint that was dialled, or that the peer came from.
   [[nodiscard]] const Endpoint& remote() const { return remote_; }
@@ -140,6 +141,8 @@ class SessionHandle {
   /// Why it was closed. @pre closed()
   [[nodiscard]] boost::system::error_code reason() const { return reason_; }
   [[nodiscard]] std::size_t queued_bytes() const { return sending_->bytes(); }
+  /// Those, and what the kernel has not yet put on the wire.
+  [[nodiscard]] std::uint64_t waiting_bytes() const;
 
  private:
   struct Connection {
@@ -161,7 +164,7 @@ class SessionHandle {
   NodeId peer_;
   SecretKey psk_;
   SessionToken token_;
-  bool is_wide_;
+  bool is_wide_, has_offers_;
   std::shared_ptr<TcpShared> shared_;
   std::size_t connections_max_;
   std::shared_ptr<SendQueue> sending_;

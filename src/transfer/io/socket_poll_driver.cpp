@@ -33,13 +33,11 @@ boost::system::error_code change(int set, int operation, int socket, ConnectionI
 
 }  // namespace
 
-SocketPoll::SocketPoll(const asio::any_io_executor& executor, const ReadCoalescingTuning& tuning)
+SocketPoll::SocketPoll(const asio::any_io_executor& executor)
     : readers_set_(new_set()),
       writers_set_(new_set()),
       readers_(executor, readers_set_),
-      writers_(executor, writers_set_),
-      pause_(executor),
-      pace_(tuning) {}
+      writers_(executor, writers_set_) {}
 
 boost::system::error_code SocketPoll::add(ConnectionId id, int socket,
                                           std::weak_ptr<PolledSocket> user) {
@@ -92,14 +90,7 @@ void SocketPoll::wait_readable() {
     self->tell(self->readers_set_, &PolledSocket::on_readable);
     self->wait_readable();
   };
-  if (const Duration pause = pace_.pause(steady_now()); pause > Duration::zero()) {
-    if (readers_.is_open()) paused_readers_.reset(readers_.release());
-    pause_.expires_after(pause);
-    on_timer(pause_, look);
-  } else {
-    if (!readers_.is_open()) readers_.assign(paused_readers_.release());
-    readers_.async_wait(asio::posix::stream_descriptor::wait_read, look);
-  }
+  readers_.async_wait(asio::posix::stream_descriptor::wait_read, look);
 }
 
 void SocketPoll::wait_writables() {
@@ -116,9 +107,8 @@ void SocketPoll::wait_writables() {
 
 void SocketPoll::stop_waiting() {
   boost::system::error_code ignored;  // nothing waits, then
-  if (readers_.is_open()) readers_.cancel(ignored);
+  readers_.cancel(ignored);
   writers_.cancel(ignored);
-  pause_.cancel();
 }
 
 void SocketPoll::tell(int set, Event event) {

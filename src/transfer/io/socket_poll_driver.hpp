@@ -4,11 +4,9 @@
 #include "base/ids.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "transfer/io/connection_id.hpp"
-#include "transfer/io/read_pace.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/system/error_code.hpp>
 
 #include <map>
@@ -29,14 +27,13 @@ class PolledSocket {
   virtual void on_writable() = 0;
 };
 
-/// Asio's own epoll set wakes the process up for every packet of every socket that ever was in it.
-/// These sockets are in sets of their own: epoll(7) takes one set into another, and while stripes
-/// come the one for reading is left alone for some milliseconds (ReadPace). All calls on one
-/// strand.
+/// Asio's own epoll set wakes the process up for every packet of every socket that ever was in it,
+/// also of one that is not to be read. So these sockets are in sets of their own, which epoll(7)
+/// takes into Asio's. All calls on one strand.
 class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
  public:
   /// Throws boost::system::system_error when the process may open no further descriptor.
-  SocketPoll(const boost::asio::any_io_executor& executor, const ReadCoalescingTuning& tuning);
+  explicit SocketPoll(const boost::asio::any_io_executor& executor);
 
   /// Watches `socket` for bytes until remove(id). It doesn't keep `user` alive. Here and below an
   /// error is the system's that can watch no further socket.
@@ -48,9 +45,6 @@ class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
   [[nodiscard]] boost::system::error_code want_read(ConnectionId id, bool wanted);
   /// @pre add()
   [[nodiscard]] boost::system::error_code wait_writable(ConnectionId id);
-  [[nodiscard]] ReadPace& pace() { return pace_; }
-  /// What is readable is told of now and then only, not at once.
-  [[nodiscard]] bool is_paced() const { return paused_readers_.is_open(); }
 
  private:
   struct Socket {
@@ -71,10 +65,7 @@ class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
   int writers_set_;
   boost::asio::posix::stream_descriptor readers_;
   boost::asio::posix::stream_descriptor writers_;
-  Descriptor paused_readers_;  ///< the set for reading while Asio must not know it
-  boost::asio::steady_timer pause_;
   std::map<ConnectionId, Socket> sockets_;
-  ReadPace pace_;
   bool waits_readable_ = false;
   bool waits_writable_ = false;
 };

@@ -118,10 +118,6 @@ void TcpConnection::on_readable() {
   }
   wait_for_whole_record();
   const TimePoint at = steady_now();
-  if (const std::uint64_t hurries = shared_.hurries;
-      std::exchange(loop_->hurries, hurries) != hurries) {
-    loop_->poll->pace().hurry(at);
-  }
   if (const TimePoint due = shared_.config.download->spend(at, bytes); due > at) read_later(due);
 }
 
@@ -149,7 +145,7 @@ std::function<void()> TcpConnection::resumer() {
 void TcpConnection::wait_for_whole_record() {
   const int worth_a_call = shared_.config.tuning.low_water_bytes_min;
   const int lacking = static_cast<int>(reader_->lacking());
-  const int wanted = lacking >= worth_a_call && !loop_->poll->is_paced() ? lacking : 1;
+  const int wanted = lacking >= worth_a_call ? lacking : 1;
   if (reader_->buffered() == 0) loop_->readers.give(*std::exchange(reader_, std::nullopt));
   if (wanted == low_water_) return;
   low_water_ = wanted;
@@ -182,7 +178,6 @@ boost::system::result<void> TcpConnection::open(const Record& record) {
       return made.second;
     });
     if (!frame) return frame.error();
-    if (frame->header.relayed) loop_->poll->pace().received(id_, frame->header.length);
     received_.emplace_back(
         ArrivedRecord{position_.index, position_.controls, frame->header, std::move(made.first)});
     read_until_ = ++position_.index;

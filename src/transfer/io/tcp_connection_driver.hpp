@@ -35,7 +35,6 @@ struct LoopResources {
   std::shared_ptr<SocketPoll> poll;
   Spares<FrameReader> readers;
   Spares<std::unique_ptr<std::byte[]>> batches;
-  std::uint64_t hurries = 0;  ///< of TcpShared::hurries, those passed to `poll`
 };
 
 /// Moves frames until it is closed. All calls on the thread of its LoopResources.

@@ -40,6 +40,7 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <sys/socket.h>
+#include "transfer/io/piece_queue_driver.hpp"
 
 namespace waggle::transfer {
 namespace {
@@ -110,6 +111,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
     const auto connections = static_cast<std::uint32_t>(config.connections_per_peer);
     handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,
                                        (aes ? capability::aes_gcm | aegis : 0) | capability::wide |
+                                           capability::offers |
                                            connections << capability::connections_shift);
     shared_ = std::make_shared<TcpShared>();
     shared_->frames = std::make_shared<FramePool>(config.tuning.spare_bytes_max);
@@ -136,7 +138,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   }
   void send_control(SessionId id, Bytes message);
   void send_payload(SessionId id, const PayloadHeader& header, PayloadSource source,
-                    bool is_prefetch);
+                    Duration link_time);
   [[nodiscard]] std::size_t connection_count() const;
   [[nodiscard]] TcpShared& shared() const { return *shared_; }
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
@@ -246,6 +248,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   std::map<NodeId, SessionId> by_peer_;
   std::uint64_t last_session_ = 0, last_connection_ = 0;
   std::shared_ptr<ConnectionKeeper> keeper_;
+  std::shared_ptr<PieceQueue> pieces_;
   KeyRotation rotation_;
   std::set<std::shared_ptr<SessionHandle>> lingering_;
   PathQuarantine quarantine_;
@@ -315,6 +318,7 @@ void TcpDriver::Core::make_loops(Threads& threads) {
                                      [weak = weak_from_this()](std::vector<SessionEvent>& events) {
                                        if (const auto self = weak.lock()) self->deliver(events);
                                      });
+  pieces_ = std::make_shared<PieceQueue>(executor_, [this](SessionId id) { return find(id); });
   keeper_ = std::make_shared<ConnectionKeeper>(
       executor_, shared_->config.tuning.connections,
       [this](const std::shared_ptr<SessionHandle>& session) { adjust_connections(session); });
@@ -393,6 +397,7 @@ void TcpDriver::Core::stop() {
   for (const auto& [id, session] : sessions_) session->close_silently();
   for (const auto& session : lingering_) session->close_silently();
   keeper_->stop();
+  pieces_->stop();
   sessions_.clear();
   by_peer_.clear();
   loops_.clear();
@@ -742,12 +747,13 @@ void TcpDriver::Core::send_control(SessionId id, Bytes message) {
 }
 
 void TcpDriver::Core::send_payload(SessionId id, const PayloadHeader& header, PayloadSource source,
-                                   bool is_prefetch) {
+                                   Duration link_time) {
   const auto found = sessions_.find(id);
   if (found == sessions_.end()) return;
   keeper_->watch(found->second);
   watch_path(*found->second);
-  found->second->send_payload(header, std::move(source), is_prefetch);
+  if (link_time > Duration()) return pieces_->add({id, header, std::move(source), link_time});
+  found->second->send_payload(header, std::move(source));
 }
 
 std::size_t TcpDriver::Core::connection_count() const {
@@ -841,6 +847,7 @@ void TcpDriver::Core::deliver(std::vector<SessionEvent>& events) {
   const auto all = [&] {
     for (SessionEvent& event : events) deliver(event);
   };
+  pieces_->pass_pieces();
   if (!callbacks_.on_batch) return all();
   callbacks_.on_batch(all);
 }
@@ -921,8 +928,13 @@ void TcpDriver::send_control(SessionId session, Bytes message) {
 }
 
 void TcpDriver::send_payload(SessionId session, const PayloadHeader& header, PayloadSource source,
-                             bool is_prefetch) {
-  core_->send_payload(session, header, std::move(source), is_prefetch);
+                             Duration link_time) {
+  core_->send_payload(session, header, std::move(source), link_time);
+}
+
+bool TcpDriver::has_offers(SessionId session) const {
+  const auto* const found = core_->find(session);
+  return found != nullptr && found->has_offers();
 }
 
 bool TcpDriver::is_wide(SessionId session) const {
@@ -957,8 +969,6 @@ void TcpDriver::expect_payload(SessionId session, std::size_t frames) {
 void TcpDriver::close(SessionId session) {
   if (auto* const found = core_->find(session)) found->close(TransferError::closed_locally);
 }
-
-void TcpDriver::read_at_once() { ++core_->shared().hurries; }
 
 std::size_t TcpDriver::queued_bytes(SessionId session) const {
   const auto* const found = core_->find(session);

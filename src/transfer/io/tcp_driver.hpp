@@ -87,7 +87,7 @@ struct TcpCallbacks {
   /// `data` has one part for each limits::payload_bytes_max, which the callee may keep.
   std::function<void(SessionId, const PayloadHeader&, std::span<SharedBytes> data)> on_payload;
   /// It is sealed and leaves for the socket. This comes before any answer of the peer to it; for a
-  /// frame that is not relayed, up to InboxTuning::delay_max late.
+  /// frame that is no piece, up to InboxTuning::delay_max late.
   std::function<void(SessionId, const PayloadHeader&)> on_payload_sent;
   std::function<void(SessionId, const PayloadHeader&, boost::system::error_code)>
       on_payload_unavailable;
@@ -146,20 +146,20 @@ class TcpDriver {
   void send_control(SessionId session, Bytes message);
   /// True if the session takes frames of up to limits::wide_frame_bytes_max.
   [[nodiscard]] bool is_wide(SessionId session) const;
+  /// See capability::offers.
+  [[nodiscard]] bool has_offers(SessionId session) const;
   /// Queues a payload frame. @pre header.length <= limits::payload_bytes_max, unless is_wide()
-  /// @param is_prefetch  later frames of other blobs go first, unless they are prefetches too
+  /// @param link_time  not zero: a piece, which takes so long on the uplink. It waits until the
+  /// pieces before it, of all sessions, have nearly left the host (PieceGate)
   void send_payload(SessionId session, const PayloadHeader& header, PayloadSource source,
-                    bool is_prefetch = false);
-  /// Takes back the queued payload frames of a chunk that are not relayed ones. O(queue).
+                    Duration link_time = {});
+  /// Takes back the queued payload frames of a chunk that are no pieces. O(queue).
   /// @return how many; those sealed already leave
   std::size_t recall_payload(SessionId session, const SwarmTag& tag, ChunkIndex chunk);
   /// So many requested payload frames are still to come from the session. Up to half of them may
   /// then wait for each other, to be reported in one batch. Until this call, none waits.
   void expect_payload(SessionId session, std::size_t frames);
   void close(SessionId session);
-  /// While stripes come the sockets are looked at now and then only. What comes now is waited for:
-  /// they are looked at as soon as something is there, for some 100 ms.
-  void read_at_once();
   /// Bytes queued and not yet sealed; 0 for unknown sessions.
   [[nodiscard]] std::size_t queued_bytes(SessionId session) const;
   /// Replaces the ring. Sessions opened with a key that is gone are closed (key_retired). Those

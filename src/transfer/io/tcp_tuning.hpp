@@ -11,29 +11,12 @@
 
 namespace waggle::transfer {
 
-/// How long relayed data may wait in the sockets, so that one wake-up reads several frames
-/// (ReadPace).
-struct ReadCoalescingTuning {
-  /// The longest pause; every relay hop adds it to a stripe's delay.
-  Duration pause_max = std::chrono::milliseconds(16);
-  /// A shorter pause saves too little and is skipped.
-  Duration pause_min = std::chrono::milliseconds(1);
-  /// What a new socket holds unread. A pause ends before the fastest peer has sent this much.
-  std::uint64_t socket_bytes = 64 * limits::KiB;
-  /// Below this rate wake-ups are rare anyway, and there is no pause [bytes/s].
-  std::uint64_t rate_min = 256 * limits::KiB;
-  /// The period over which rates are measured.
-  Duration window = std::chrono::milliseconds(100);
-};
-
 /// How events are batched on their way to the driver's thread (SessionInbox).
 struct InboxTuning {
   /// The requested blocks of one session that make a batch.
   std::size_t blocks_max = 16;
   /// How long an event that is not urgent may wait for others.
   Duration delay_max = std::chrono::milliseconds(4);
-  /// Wide stripes count as flowing for this long after the last one.
-  Duration wide_for = std::chrono::milliseconds(50);
   /// While this much is undelivered no socket is read, and TCP slows the senders.
   std::size_t bytes_max = 16 * limits::MiB;
 };
@@ -147,7 +130,6 @@ struct TcpTuning {
 
   ConnectionTuning connections{};
   PathTuning paths{};
-  ReadCoalescingTuning reads{};
   InboxTuning inbox{};
 };
 

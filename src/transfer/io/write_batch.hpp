@@ -26,7 +26,7 @@ class WriteBatch {
     if (unsent == 0 || is_short(took)) {
       bytes_max_ = std::min(limits::session_write_batch_bytes, 2 * bytes_max_);
     } else if (took > time_max_) {
-      bytes_max_ = std::max<std::size_t>(limits::relay_frame_bytes, bytes_max_ / 2);
+      bytes_max_ = std::max<std::size_t>(limits::cell_bytes, bytes_max_ / 2);
     }
   }
 

@@ -27,20 +27,8 @@ class LinkPace {
   /// Nothing is left to send.
   void idle() { full_since_.reset(); }
   /// So much left. @return when the next may
-  /// @param gently  half of what lately left is for others
-  [[nodiscard]] TimePoint sent(TimePoint now, std::uint64_t bytes, bool gently) {
+  [[nodiscard]] TimePoint sent(TimePoint now, std::uint64_t bytes) {
     sent_ += bytes;
-    if (gently) {
-      usual_from_.reset();
-      if (usual_ <= 0) return now;
-      next_ = std::max(next_, now) + from_seconds(static_cast<double>(bytes) / (usual_ / 2));
-      return next_;
-    }
-    if (!usual_from_) usual_from_ = Mark{now, sent_};
-    if (now - usual_from_->at >= usual_for) {
-      usual_ = usual_from_->rate(now, sent_);
-      usual_from_ = Mark{now, sent_};
-    }
     if (rate_ <= 0) return now;
     // The link may have become faster, or others had a part of it then.
     const double since = to_seconds(now - rate_at_);
@@ -61,7 +49,6 @@ class LinkPace {
   static constexpr double used_share = 0.99;
   static constexpr double growth = 0.001;  ///< per square second: 1 % after 3 s, 10 % after 10
   static constexpr Duration measured_for = std::chrono::milliseconds(200);
-  static constexpr Duration usual_for = std::chrono::milliseconds(500);
   static constexpr Duration made_up_for = std::chrono::milliseconds(20);  ///< of an idle time
 
   std::uint64_t sent_ = 0;
@@ -69,8 +56,6 @@ class LinkPace {
   TimePoint rate_at_{};
   TimePoint next_{};
   std::optional<Mark> full_since_;
-  double usual_ = 0;  ///< what left lately, when no room was asked for; 0: not known
-  std::optional<Mark> usual_from_;
 };
 
 }  // namespace waggle::transfer

@@ -1,51 +1,56 @@
-// MulticastGroup: what all swarms of a node know about the cluster's multicast group.
+// A complaint is a YIELD that names no swarm. It needs no session, which a flooded link may not
+// get.
 #include "transfer/multicast/multicast_group.hpp"
 
-#include "transfer/map_helpers.hpp"
+#include "transfer/precedence/precedence_message.hpp"
+
+#include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
+namespace {
+
+constexpr Duration closed_after_piece = std::chrono::seconds(2);
+/// Rests double while their cause lasts, as on a network that carries no multicast.
+constexpr Duration rest_min = std::chrono::seconds(15);
+constexpr Duration rest_max = std::chrono::minutes(5);
+
+}  // namespace
 
 void MulticastGroup::heard(TimePoint now, const NodeId& sender) {
-  senders_[sender].heard = now;
-  listeners_.hears_another();
-  floor_.heard(now);
+  sender_ = sender;
+  heard_until_ = now + pause;
+  rest(now);
 }
 
-void MulticastGroup::sent(TimePoint now) {
-  listeners_.sent(now);
-  floor_.sent(now);
+void MulticastGroup::piece_arrived(TimePoint now) { closed_until_ = now + closed_after_piece; }
+
+void MulticastGroup::complain(TimePoint now) {
+  if (now >= heard_until_ || now < complain_at_) return;
+  complain_at_ = now + pause;
+  out_.emit(SendClaim{sender_, PrecedenceMessage{PrecedenceMessage::Kind::yield, {}}.encode()});
 }
 
-void MulticastGroup::acknowledge(TimePoint now, const NodeId& sender, const SwarmTag& tag) {
-  Sender& known = senders_[sender];
-  const auto session = out_.sessions().newest(sender);
-  if (!session && now >= known.dial_at) {
-    known.dial_at = now + node_.tuning().multicast.redial_after;
-    out_.emit(EnsureSession{sender});
-  }
-  // Of two sessions that were dialled at once one ends, and what was sent on it is lost.
-  const bool is_fresh = known.acknowledged_on == session &&
-                        now - known.acknowledged < node_.tuning().group_listeners.hear_period;
-  if (!session || is_fresh) return;
-  known.acknowledged = now;
-  known.acknowledged_on = session;
-  out_.send(*session, HearMessage{tag});
+void MulticastGroup::rest(TimePoint now) {
+  if (now >= sends_until_ || now < rests_until_) return;
+  rest_ = now - rests_until_ > rest_max ? rest_min : std::clamp(2 * rest_, rest_min, rest_max);
+  rests_until_ = now + rest_;
 }
 
-void MulticastGroup::member_gone(const NodeId& node) {
-  listeners_.forget(node);
-  senders_.erase(node);
+void MulticastGroup::send(TimePoint now, SendBlock frame) {
+  sends_until_ = now + pause;
+  ++unsent_;
+  out_.send_piece(now, std::move(frame));
 }
 
-std::optional<SessionId> MulticastGroup::session_of_sender(TimePoint now,
-                                                           const NodeId& node) const {
-  return was_heard_within(now, node, node_.tuning().group_cast.pause) ? out_.sessions().newest(node)
-                                                                      : std::nullopt;
+bool MulticastGroup::sent() {
+  unsent_ -= unsent_ > 0 ? 1 : 0;
+  return unsent_ % (unsent_max / 2) == 0;
 }
 
-bool MulticastGroup::was_heard_within(TimePoint now, const NodeId& node, Duration span) const {
-  const Sender* sender = find_in(senders_, node);
-  return sender != nullptr && now - sender->heard < span;
+bool MulticastGroup::may_send(TimePoint now) const {
+  return now >= std::max({heard_until_, closed_until_, rests_until_}) &&
+         out_.sessions().find(group_session) != nullptr;
 }
 
 }  // namespace waggle::transfer

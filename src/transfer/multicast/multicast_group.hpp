@@ -1,62 +1,53 @@
-// What all swarms of a node know about the cluster's multicast group: who hears this node, who
-// sends, and whether this node may send.
+// What all swarms of a node know about the cluster's multicast group: who sends there, and whether
+// this node may. Reasons: docs/design/scheduler.md.
 #pragma once
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/multicast/group_floor.hpp"
-#include "transfer/multicast/group_listeners.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/swarm/local_node.hpp"
-
-#include <map>
-#include <optional>
 
 namespace waggle::transfer {
 
+/// Datagrams make way for nothing, and reach every link. So the group has one sender at a time,
+/// which leaves it to offers as soon as anybody needs the links for something else.
 class MulticastGroup {
  public:
-  MulticastGroup(const LocalNode& node, OutputQueue& out)
-      : node_(node),
-        out_(out),
-        listeners_(node.tuning().group_listeners),
-        floor_(node.tuning().group_floor) {}
+  /// A sender that is silent for so long has stopped.
+  static constexpr Duration pause = std::chrono::milliseconds(500);
 
-  /// A control message came by multicast.
+  /// @param out  must outlive the object
+  explicit MulticastGroup(OutputQueue& out) : out_(out) {}
+
+  /// A message of another node came by multicast.
   void heard(TimePoint now, const NodeId& sender);
-  /// A frame of this node has left for the group.
-  void sent(TimePoint now);
-  /// Tells the sender from time to time that it is heard. It would otherwise send everything a
-  /// second time on a session.
-  void acknowledge(TimePoint now, const NodeId& sender, const SwarmTag& tag);
-  void member_gone(const NodeId& node);
+  /// This node has taken a piece on a session, so other nodes use the links.
+  void piece_arrived(TimePoint now);
+  /// A reader of this node starves. Asks the present sender, if there is one, to stop.
+  void complain(TimePoint now);
+  /// If this node has been sending, it stays off the group for a while.
+  void rest(TimePoint now);
 
-  [[nodiscard]] GroupListeners& listeners() { return listeners_; }
-  [[nodiscard]] const GroupListeners& listeners() const { return listeners_; }
-  [[nodiscard]] GroupFloor& floor() { return floor_; }
-  /// The session with the node, while that node multicasts.
-  [[nodiscard]] std::optional<SessionId> session_of_sender(TimePoint now, const NodeId& node) const;
-  /// True if the node multicasts at its link's rate, so that a request to it delays everybody.
-  [[nodiscard]] bool is_uplink_full(TimePoint now, const NodeId& node) const {
-    return was_heard_within(now, node, node_.tuning().multicast.stripe_gap_max);
+  void send(TimePoint now, SendBlock frame);
+  /// A frame has left for the socket. Returns true if the queue is worth filling again.
+  bool sent();
+
+  [[nodiscard]] bool may_send(TimePoint now) const;
+  [[nodiscard]] bool has_room() const { return unsent_ < unsent_max; }
+  [[nodiscard]] bool is_idle() const { return unsent_ == 0; }
+  /// True while any node sends.
+  [[nodiscard]] bool is_busy(TimePoint now) const {
+    return now < heard_until_ || now < sends_until_;
   }
 
  private:
-  struct Sender {
-    TimePoint heard{};
-    TimePoint acknowledged{};
-    std::optional<SessionId> acknowledged_on;
-    TimePoint dial_at{};  ///< not dialled for an acknowledgement before
-  };
+  static constexpr std::size_t unsent_max = 16;
 
-  [[nodiscard]] bool was_heard_within(TimePoint now, const NodeId& node, Duration span) const;
-
-  const LocalNode& node_;
   OutputQueue& out_;
 
-  GroupListeners listeners_;
-  GroupFloor floor_;
-  std::map<NodeId, Sender> senders_;
+  NodeId sender_;
+  TimePoint heard_until_{}, sends_until_{}, closed_until_{}, rests_until_{}, complain_at_{};
+  Duration rest_{};  ///< the last one
+  std::size_t unsent_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -26,7 +26,7 @@ inline constexpr std::size_t multicast_messages_max = 16;
 /// With one relay frame behind them. IP cuts it into fragments.
 inline constexpr std::size_t multicast_datagram_bytes_max =
     multicast_header_bytes + 1 + multicast_control_bytes_max + payload_header_bytes +
-    limits::relay_frame_bytes + record_tag_bytes;
+    limits::cell_bytes + record_tag_bytes;
 static_assert(multicast_datagram_bytes_max < 65'000);  // of UDP over IPv4: 65,507
 
 /// What one datagram brings, as views into it.

@@ -11,11 +11,11 @@
 
 #include <cstdint>
 #include <optional>
+#include "transfer/chunk.hpp"
 
 namespace waggle::transfer {
 
 using Cell = std::uint32_t;
-inline constexpr std::uint32_t cell_bytes = limits::relay_frame_bytes;
 inline constexpr Cell block_cells = limits::block_bytes / cell_bytes;
 inline constexpr Cell cells_max = limits::blob_bytes_max / cell_bytes;
 

@@ -32,20 +32,25 @@ bool Demand::update(TimePoint now, bool is_active) {
     if (!fetch.canceled && !fetch.is_hedge && !is_stalled && fetch.next < fetch.end)
       fetching.add(cells_of(layout, fetch.next, fetch.end));
   }
-  if (!hedged_.empty()) fetching = fetching - hedged_;
+  CellSet coming = fetching | upcoming_;
+  for (const auto& [key, download] : downloads_.requested()) {
+    if (download.state != Download::State::late) coming.add(cells_of(layout, key.second));
+  }
+  fetching_ = fetching - hedged_;
+  if (!hedged_.empty()) coming = coming - hedged_;
   const std::tuple basis(readers_.version(), is_active, readers_.are_sparse());
-  if (basis_ == basis && fetching == fetching_) return std::exchange(has_news_, false);
+  if (basis_ == basis && coming == coming_) return std::exchange(has_news_, false);
   if (std::exchange(basis_, basis) != basis) {
     wanted_ = is_active ? wanted_by_readers() : CellSet();
     failed_ = {};
-    for (const auto& [chunk, count] : arriving_.failures()) {
+    for (const auto& [chunk, retry] : arriving_.failures()) {
       if (!blob_.has(chunk)) failed_.add(cells_of(layout, chunk));
       if (arriving_.is_pull_only(chunk)) wanted_.remove(cells_of(layout, chunk));
     }
   }
-  has_news_ = has_news_ || (fetching - secured_) != (fetching_ - secured_);
-  fetching_ = std::move(fetching);
-  const CellSet before = std::exchange(need_, wanted_ - secured_ - fetching_);
+  has_news_ = has_news_ || (coming - secured_) != (coming_ - secured_);
+  coming_ = std::move(coming);
+  const CellSet before = std::exchange(need_, wanted_ - secured_ - coming_);
   return std::exchange(has_news_, false) || before != need_;
 }
 
@@ -73,13 +78,13 @@ void Demand::secure(CellRun run) {
 
 void Demand::lose(CellRun run) {
   secured_.remove(run);
-  need_ = need_ | ((CellSet(run) & wanted_) - fetching_);
+  need_ = need_ | ((CellSet(run) & wanted_) - coming_);
   basis_.reset();
   has_news_ = true;
 }
 
 void Demand::reset() {
-  wanted_ = secured_ = fetching_ = need_ = overdue_ = failed_ = hedged_ = {};
+  wanted_ = secured_ = fetching_ = upcoming_ = coming_ = need_ = overdue_ = failed_ = hedged_ = {};
   basis_.reset();
   has_news_ = true;
 }
@@ -89,6 +94,6 @@ Cell Demand::oldest_wait() const {
   return windows.empty() ? 0 : cells_of(blob_.layout(), ChunkIndex{windows.front().first}).first;
 }
 
-void Demand::check_invariants() const { WAGGLE_ASSERT(need_ == wanted_ - secured_ - fetching_); }
+void Demand::check_invariants() const { WAGGLE_ASSERT(need_ == wanted_ - secured_ - coming_); }
 
 }  // namespace waggle::transfer

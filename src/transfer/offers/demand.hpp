@@ -11,13 +11,17 @@
 
 namespace waggle::transfer {
 
-/// A cell is *needed* if readers want it, and it is neither here, nor taken from a peer, nor being
-/// fetched from the origin.
+/// A cell is *needed* if readers want it, and it is neither here, nor taken from a peer, nor on its
+/// way from the origin, by request or by multicast.
 class Demand {
  public:
   Demand(const BlobState& blob, const ReaderSet& readers, const FetchTable& fetches,
-         const ArrivingChunks& arriving)
-      : blob_(blob), readers_(readers), fetches_(fetches), arriving_(arriving) {}
+         const Downloads& downloads, const ArrivingChunks& arriving)
+      : blob_(blob),
+        readers_(readers),
+        fetches_(fetches),
+        downloads_(downloads),
+        arriving_(arriving) {}
 
   /// Follows the readers and the fetches. Returns true if peers must be told.
   /// @param is_active  false: nothing is wanted
@@ -29,11 +33,15 @@ class Demand {
   void secure(CellRun run);
   /// They are not.
   void lose(CellRun run);
+  /// What a multicast is going to bring.
+  void set_upcoming(CellSet cells) { upcoming_ = std::move(cells); }
   void reset();
 
   [[nodiscard]] const CellSet& need() const { return need_; }
   [[nodiscard]] const CellSet& wanted() const { return wanted_; }
   [[nodiscard]] const CellSet& fetching() const { return fetching_; }
+  /// Those that are being fetched, requested or multicast.
+  [[nodiscard]] const CellSet& coming() const { return coming_; }
   [[nodiscard]] const CellSet& secured() const { return secured_; }
   [[nodiscard]] const CellSet& overdue() const { return overdue_; }
   /// Of the chunks that have failed verification.
@@ -50,10 +58,11 @@ class Demand {
   const BlobState& blob_;
   const ReaderSet& readers_;
   const FetchTable& fetches_;
+  const Downloads& downloads_;
   const ArrivingChunks& arriving_;
 
-  CellSet wanted_, secured_, fetching_, need_, overdue_, failed_;
-  CellSet hedged_;  ///< their fetch is not counted on
+  CellSet wanted_, secured_, fetching_, upcoming_, coming_, need_, overdue_, failed_;
+  CellSet hedged_;  ///< they are needed although they are coming
   /// What wanted_ was computed from: the readers' version, and whether they were active and sparse.
   std::optional<std::tuple<std::uint64_t, bool, bool>> basis_;
   bool has_news_ = false;

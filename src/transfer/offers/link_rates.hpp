@@ -2,11 +2,12 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/links/status_board.hpp"
 #include "transfer/offers/offer_messages.hpp"
-#include "transfer/waves/status_board.hpp"
 
 #include <algorithm>
 #include <bit>
+#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 
@@ -40,7 +41,10 @@ namespace waggle::transfer {
                  rate_of(node) * piece_seconds_min, rate_of(node) * piece_seconds_max);
   const std::uint64_t most =
       std::min<std::uint64_t>(piece_cells_max, layout.chunk_bytes() / cell_bytes);
-  const auto cells = static_cast<std::uint64_t>(bytes) / cell_bytes;
+  const auto cells = static_cast<std::uint64_t>(std::max(
+                         {bytes, rate_of(node) * KNOB(MINMS, 0) / 1000,
+                          std::min(KNOB(KB, 0) * 1024, rate_of(node) * KNOB(MAXMS, 16) / 1000)})) /
+                     cell_bytes;
   return static_cast<std::uint32_t>(std::bit_floor(std::clamp<std::uint64_t>(cells, 1, most)));
 }
 
@@ -57,7 +61,7 @@ namespace waggle::transfer {
 /// Needed cells before the result are *awaited*: a reader gets to them soon.
 [[nodiscard]] inline Cell awaited_end(const CellSet& need, std::uint32_t piece_cells) {
   constexpr std::uint64_t awaited_pieces = 256;
-  return need.after(awaited_pieces * piece_cells);
+  return need.after(static_cast<std::uint64_t>(KNOB(AW, awaited_pieces)) * piece_cells);
 }
 
 }  // namespace waggle::transfer

@@ -37,7 +37,7 @@ std::uint32_t NeedAnnouncer::piece_cells() const {
 }
 
 NeedAnnouncer::Use NeedAnnouncer::use_of(TimePoint now, const SwarmPeer& peer) const {
-  if (!peer.counted || !peer.is_in_reach || late_.contains(peer.node) ||
+  if (!peer.counted || !peer.has_offers || !peer.is_in_reach || late_.contains(peer.node) ||
       blame_.is_set_aside(now, peer.node))
     return Use::none;
   const StatusBoard& board = candidates_.board();
@@ -71,6 +71,7 @@ void NeedAnnouncer::review_peers(TimePoint now) {
         blame_.is_set_aside(now, node))
       continue;
     has_holder_ = true;
+    if (!peer.has_offers) continue;
     has_level_holder_ = has_level_holder_ || !is_slower(board.of(node), board.own());
   }
   std::erase_if(told_, [&](const auto& entry) { return peers_.find(entry.first) == nullptr; });
@@ -81,7 +82,7 @@ void NeedAnnouncer::review_peers(TimePoint now) {
 }
 
 void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
-  const bool is_prefetch = readers_.are_all_prefetch() || readers_.are_all_ahead();
+  const bool is_prefetch = !readers_.is_awaited();
   to_all = std::exchange(was_prefetch_, is_prefetch) != is_prefetch || to_all;
   to_all = std::exchange(could_fetch_, can_fetch) != can_fetch || to_all;
   is_due_ = is_due_ || to_all;
@@ -95,17 +96,19 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
   if (!to_all && untold_.empty()) return;
   NeedMessage message{.tag = blob_.tag(),
                       .wanted = demand_.wanted() - demand_.secured(),
-                      .expected = demand_.secured() | demand_.fetching(),
+                      .expected = demand_.secured() | demand_.coming(),
                       .importing = imports_.leased() - demand_.secured(),
                       .overdue = demand_.overdue(),
                       .piece_cells = piece_cells(),
                       .is_prefetch = is_prefetch,
                       .is_partial = readers_.are_partial(),
                       .is_in_order = readers_.are_in_order(),
-                      .can_fetch = can_fetch};
+                      .can_fetch = can_fetch,
+                      .is_listening = is_listening_};
   const auto tell = [&](const SwarmPeer& peer) {
     if (!peer.counted) return;
     const Use use = told_[peer.node] = use_of(now, peer);
+    if (!peer.has_offers) return;
     message.need = need_for(use);
     message.verified_only = verified_only(peer.node);
     out_.send(peer.session, message);

@@ -31,6 +31,10 @@ class NeedAnnouncer {
 
   /// Nothing is taken from a node while it owes a piece that has timed out.
   void set_late(const NodeId& node, bool is_late);
+  /// See NeedMessage.
+  void set_listening(bool is_listening) {
+    is_due_ = std::exchange(is_listening_, is_listening) != is_listening || is_due_;
+  }
   /// The node is told again at the next announce().
   void repeat_to(const NodeId& node) { untold_.insert(node); }
   /// Due after peers or their rates have changed, and on each tick.
@@ -69,7 +73,7 @@ class NeedAnnouncer {
   TimePoint ready_at_{};
   bool has_holder_ = false;
   bool has_level_holder_ = false;  ///< one that is not slower than this node
-  bool was_prefetch_ = false, could_fetch_ = false;
+  bool was_prefetch_ = false, could_fetch_ = false, is_listening_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -26,9 +26,10 @@ struct NeedMessage {
   CellSet verified_only{};        ///< these are wanted only from a verified chunk
   std::uint32_t piece_cells = 1;  ///< the most that it takes at once; a power of two
   bool is_prefetch = false;
-  bool is_partial = false;   ///< see WantState
-  bool is_in_order = false;  ///< see WantRangesMessage
-  bool can_fetch = false;    ///< the origin has neither refused nor failed it
+  bool is_partial = false;    ///< see WantState
+  bool is_in_order = false;   ///< see WantRangesMessage
+  bool can_fetch = false;     ///< the origin has neither refused nor failed it
+  bool is_listening = false;  ///< it gets the blob by multicast
 };
 
 struct OfferedPiece {

@@ -24,6 +24,20 @@ constexpr Duration neglect_time = std::chrono::milliseconds(5);
 
 }  // namespace
 
+SendBlock frame_of(SessionId session, const SwarmTag& tag, const Digest& digest,
+                   const BlobLayout& layout, CellRun piece) {
+  const ChunkIndex chunk = chunk_of(layout, piece.first);
+  const std::uint64_t begin = std::uint64_t{piece.first} * cell_bytes;
+  const std::uint64_t end = std::min(layout.size(), std::uint64_t{piece.end} * cell_bytes);
+  return {.session = session,
+          .tag = tag,
+          .digest = digest,
+          .chunk = chunk,
+          .offset = static_cast<std::uint32_t>(begin - layout.chunk_offset(chunk)),
+          .length = static_cast<std::uint32_t>(end - begin),
+          .relayed = true};
+}
+
 void OfferSender::attach(const SwarmTag& tag, const Digest& digest, const BlobLayout& layout,
                          PieceStore& store) {
   Blob& blob = blobs_[tag];
@@ -35,7 +49,9 @@ void OfferSender::attach(const SwarmTag& tag, const Digest& digest, const BlobLa
 
 void OfferSender::detach(const SwarmTag& tag, bool is_cached) {
   if (is_cached && blobs_.contains(tag)) {
-    blobs_.at(tag).store = nullptr;
+    Blob& blob = blobs_.at(tag);
+    blob.store = nullptr;
+    edit(tag).add_verified(cells_of(blob.layout, 0, blob.layout.chunk_count()));
     return;
   }
   blobs_.erase(tag);
@@ -110,7 +126,9 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   if (was_held && !link->is_held()) wake_all();
   const auto offer = std::ranges::find(open_, message.serial, &OpenOffer::serial);
   if (offer != open_.end() && offer->session == session) {
-    close(*offer, link->is_slower ? std::nullopt : std::optional(now - offer->sent), message.piece);
+    link->shortest_trip = std::min(link->shortest_trip, now - offer->sent);
+    const UploadWindow::RoundTrip trip{now - offer->sent, link->shortest_trip};
+    close(*offer, link->is_slower ? std::nullopt : std::optional(trip), message.piece);
     open_.erase(offer);
     answered_at_ = now;
   }
@@ -128,7 +146,8 @@ void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& me
   edit(message.tag).set_need(session, std::move(need));
 }
 
-void OfferSender::close(const OpenOffer& offer, std::optional<Duration> round_trip, CellRun taken) {
+void OfferSender::close(const OpenOffer& offer, std::optional<UploadWindow::RoundTrip> round_trip,
+                        CellRun taken) {
   window_.answered(offer.length, round_trip, !taken.empty());
   if (offer.piece == taken || !blobs_.contains(offer.tag)) return;
   Supply& supply = edit(offer.tag);
@@ -145,20 +164,12 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
     out_.send(taken.session, WithdrawMessage{taken.tag, piece});
     return true;
   }
-  const ChunkIndex chunk = chunk_of(blob->layout, piece.first);
-  const std::uint64_t begin = std::uint64_t{piece.first} * cell_bytes;
-  const std::uint64_t end = std::min(blob->layout.size(), std::uint64_t{piece.end} * cell_bytes);
-  SendBlock frame{.session = taken.session,
-                  .tag = taken.tag,
-                  .digest = blob->digest,
-                  .chunk = chunk,
-                  .offset = static_cast<std::uint32_t>(begin - blob->layout.chunk_offset(chunk)),
-                  .length = static_cast<std::uint32_t>(end - begin),
-                  .relayed = true};
+  SendBlock frame = frame_of(taken.session, taken.tag, blob->digest, blob->layout, piece);
+  frame.link_time = link_time(board_.own(), piece.size());
   const bool is_doubted = blob->supply.wants_verified(taken.session, piece);
   if (blob->store != nullptr && !blob->store->prepare(frame, piece, is_doubted)) return false;
-  window_.queued(now, taken.session, frame.length, link_time(board_.own(), piece.size()));
-  out_.send_relayed(now, std::move(frame));
+  window_.queued(now, taken.session, frame.length, frame.link_time);
+  out_.send_piece(now, std::move(frame));
   return true;
 }
 

@@ -2,11 +2,11 @@
 // room, and sends those that are taken. Design: docs/design/scheduler.md.
 #pragma once
 
+#include "transfer/links/status_board.hpp"
 #include "transfer/offers/supply.hpp"
 #include "transfer/offers/uplink_watch.hpp"
 #include "transfer/offers/upload_window.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/waves/status_board.hpp"
 
 #include <deque>
 #include <map>
@@ -14,6 +14,10 @@
 #include <set>
 
 namespace waggle::transfer {
+
+/// The frame of a piece of a complete blob. @pre the piece lies within one chunk
+[[nodiscard]] SendBlock frame_of(SessionId session, const SwarmTag& tag, const Digest& digest,
+                                 const BlobLayout& layout, CellRun piece);
 
 /// Where the bytes of a blob lie while it has a swarm.
 class PieceStore {
@@ -91,7 +95,8 @@ class OfferSender {
   /// Returns false if the piece has to wait.
   bool send(TimePoint now, const Taken& taken);
   /// @param round_trip  empty unless it says something about this node's link
-  void close(const OpenOffer& offer, std::optional<Duration> round_trip, CellRun taken);
+  void close(const OpenOffer& offer, std::optional<UploadWindow::RoundTrip> round_trip,
+             CellRun taken);
   void expire(TimePoint now);
   [[nodiscard]] static bool goes_before(TimePoint now, const Blob& blob,
                                         const Supply::Choice& choice, const Blob& other,

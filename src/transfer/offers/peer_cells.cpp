@@ -22,6 +22,7 @@ constexpr Duration mute_after = std::chrono::seconds(1);
 
 void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& message) {
   Entry& entry = by_peer_[node];
+  if (entry.is_listening && message.is_listening) ++listener_statements_;
   const CellSet wanted = message.can_fetch && !message.is_prefetch ? message.wanted : CellSet();
   const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node)) &&
                           refused_.size() < refusals_max;
@@ -30,7 +31,8 @@ void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& messag
                           !(entry.importing - message.importing - message.expected).empty() ||
                           !(entry.wanted - wanted - message.expected).empty();
   entry = {message.expected, message.importing, wanted,
-           message.is_partial ? cells_max : awaited_end(wanted, message.piece_cells)};
+           message.is_partial ? cells_max : awaited_end(wanted, message.piece_cells),
+           message.is_listening};
   count(node, entry);
   if (has_shrunk && !refresh_at_)
     refresh_at_ = refreshed_ + refresh_pause_per_peer * static_cast<Duration::rep>(by_peer_.size());
@@ -101,7 +103,7 @@ bool PeerCells::may_come(ChunkIndex chunk) const {
 }
 
 bool PeerCells::is_too_slow(const NodeId& node) const {
-  if (!blob_.uses_offers() || !may_change_fetcher_) return false;
+  if (!may_change_fetcher_) return false;
   const NodeStatus& peer = board_.of(node);
   return is_much_slower(peer, board_.own()) && (!origin_rate_ || *origin_rate_ > rate_of(peer));
 }
@@ -119,7 +121,7 @@ void PeerCells::count(const NodeId& node, const Entry& entry) {
     ceded_ = ceded_ | (entry.wanted & CellSet({0, is_patient ? cells_max : entry.awaited_end}));
     covered_ = covered_ | ceded_;
   }
-  if (node_.is_far(node)) {
+  if (node_.is_far(node) || !peer->has_offers) {
     far_ = far_ | entry.expected | entry.importing;
   } else if (!is_slower(status, board_.own())) {
     near_ = near_ | entry.expected | entry.importing;

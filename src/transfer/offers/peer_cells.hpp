@@ -2,13 +2,14 @@
 // for what a peer nearby is getting.
 #pragma once
 
+#include "transfer/links/status_board.hpp"
 #include "transfer/offers/offer_messages.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/swarm/reader_set.hpp"
-#include "transfer/waves/status_board.hpp"
 
 #include <map>
 #include <set>
+#include "transfer/map_helpers.hpp"
 
 namespace waggle::transfer {
 
@@ -37,7 +38,7 @@ class PeerCells {
 
   /// Of the peers in this zone that are not slower than this node.
   [[nodiscard]] const CellSet& near() const { return near_; }
-  /// Of the peers in other zones.
+  /// Of the peers in other zones, and of those that make no offers.
   [[nodiscard]] const CellSet& far() const { return far_; }
   /// The chunks that peers have reported as verified.
   [[nodiscard]] const CellSet& stored() const { return stored_; }
@@ -57,6 +58,12 @@ class PeerCells {
   /// True if a peer has the chunk, is getting it, or could fetch it and wants it.
   /// Slow and mute peers count too.
   [[nodiscard]] bool may_come(ChunkIndex chunk) const;
+  /// The peers that get the blob by multicast.
+  [[nodiscard]] std::size_t listener_count() const {
+    return count_values(by_peer_, [](const Entry& entry) { return entry.is_listening; });
+  }
+  /// How many NEED messages such peers have sent.
+  [[nodiscard]] std::uint64_t listener_statements() const { return listener_statements_; }
   [[nodiscard]] bool is_mute(const NodeId& node) const { return mute_.contains(node); }
   /// True if the peer would hold up a reader of this node for much longer than the origin.
   [[nodiscard]] bool is_too_slow(const NodeId& node) const;
@@ -65,6 +72,7 @@ class PeerCells {
   struct Entry {
     CellSet expected{}, importing{}, wanted{};
     Cell awaited_end = cells_max;  ///< its readers get to later cells only after a long time
+    bool is_listening = false;
   };
 
   void count(const NodeId& node, const Entry& entry);
@@ -85,6 +93,7 @@ class PeerCells {
   TimePoint refreshed_{};
   std::optional<TimePoint> refresh_at_;
   std::optional<double> origin_rate_;
+  std::uint64_t listener_statements_ = 0;
   bool may_change_fetcher_ = true;
   std::set<NodeId> refused_;  ///< faster peers that could not use the origin
 };

@@ -36,7 +36,7 @@ bool PieceBlame::has_sent(ChunkIndex chunk, const NodeId& node) const {
 
 void PieceBlame::chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> blocks) {
   auto entry = senders_.extract(chunk);
-  if (entry && cases_.size() < limits::relay_evidence_max)
+  if (entry && cases_.size() < limits::blame_cases_max)
     cases_.push_back(
         {chunk, std::move(entry.mapped()), {blocks.begin(), blocks.end()}, claims_[chunk]});
   claims_.erase(chunk);

@@ -3,25 +3,28 @@
 
 namespace waggle::transfer {
 
-PiecePublisher::PiecePublisher(const BlobState& blob, const FetchTable& fetches,
-                               const ArrivingChunks& arriving, ChunkVerifier& verifier,
+PiecePublisher::PiecePublisher(const LocalNode& node, const BlobState& blob,
+                               const FetchTable& fetches, const ArrivingChunks& arriving,
+                               ChunkVerifier& verifier, const HeadAttestation& head,
                                OfferSender& sender, OutputQueue& out)
-    : blob_(blob),
+    : offers_unverified_(node.config().relays),
+      blob_(blob),
       fetches_(fetches),
       arriving_(arriving),
       verifier_(verifier),
+      head_(head),
       sender_(sender),
       out_(out) {
   reset();
 }
 
-PiecePublisher::~PiecePublisher() {
-  if (blob_.uses_offers()) sender_.detach(blob_.tag(), blob_.is_cached());
-}
+PiecePublisher::~PiecePublisher() { sender_.detach(blob_.tag(), blob_.is_cached()); }
 
 void PiecePublisher::reset() {
   fetched_.clear();
-  if (blob_.uses_offers()) sender_.attach(blob_.tag(), blob_.key().digest, blob_.layout(), *this);
+  own_ = withheld_ = {};
+  is_withholding_ = false;
+  sender_.attach(blob_.tag(), blob_.key().digest, blob_.layout(), *this);
 }
 
 std::uint32_t PiecePublisher::bytes_fetched(FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
@@ -33,9 +36,33 @@ std::uint32_t PiecePublisher::bytes_fetched(FetchId fetch, ChunkIndex chunk, std
   fetched_[chunk] = filled;
   // A piece should not be cut where a read happens to end.
   const Cell end = std::min(all.first + filled / cell_bytes, all.end - 1);
-  const Cell step = sender_.piece_cells(blob_.layout());
-  sender_.edit(blob_.tag()).add({all.first, std::max(all.first, end / step * step)}, 0);
+  const Cell step = is_withholding_ ? 1 : sender_.piece_cells(blob_.layout());
+  if (offers_unverified_) add_own({all.first, std::max(all.first, end / step * step)});
   return filled - before;
+}
+
+void PiecePublisher::add_own(CellRun cells) {
+  withheld_ = withheld_ | (CellSet(cells) - own_);
+  own_.add(cells);
+  if (!is_withholding_) release(CellSet(cells), 0);
+}
+
+void PiecePublisher::release(const CellSet& cells, Generation generation) {
+  const CellSet released = cells & withheld_;
+  withheld_ = withheld_ - released;
+  for (auto first = released.first_from(); first;) {
+    const ChunkIndex chunk = chunk_of(blob_.layout(), *first);
+    const CellRun run = released.run_from(*first, cells_of(blob_.layout(), chunk).end);
+    Supply& supply = sender_.edit(blob_.tag());
+    supply.add(run, generation);
+    if (blob_.has(chunk)) supply.add_verified(run);
+    first = released.first_from(run.end);
+  }
+}
+
+void PiecePublisher::stop_withholding() {
+  is_withholding_ = false;
+  release(own_, 0);
 }
 
 void PiecePublisher::drop_unfetched() {
@@ -45,42 +72,49 @@ void PiecePublisher::drop_unfetched() {
 }
 
 void PiecePublisher::piece_arrived(OfferedPiece piece, bool is_from_faster) {
-  sender_.edit(blob_.tag()).add(piece.cells, piece.generation, is_from_faster);
+  if (offers_unverified_)
+    sender_.edit(blob_.tag()).add(piece.cells, piece.generation, is_from_faster);
 }
 
-void PiecePublisher::chunk_stored(ChunkIndex chunk) {
+void PiecePublisher::chunk_stored(ChunkIndex chunk, bool is_fetched) {
+  const CellRun cells = cells_of(blob_.layout(), chunk);
   fetched_.erase(chunk);
-  sender_.edit(blob_.tag()).add_verified(cells_of(blob_.layout(), chunk));
+  if (is_fetched) add_own(cells);
+  const Cell withheld = std::min(withheld_.first_from(cells.first).value_or(cells_max), cells.end);
+  sender_.edit(blob_.tag()).add_verified({cells.first, withheld});
+  // The rest of a chunk whose fetch a peer has overtaken.
+  if (!is_fetched && withheld < cells.end) add_own(cells);
+}
+
+void PiecePublisher::blob_proven() {
+  sender_.edit(blob_.tag()).add_verified(cells_of(blob_.layout(), 0, blob_.layout().chunk_count()));
 }
 
 void PiecePublisher::withdraw(ChunkIndex chunk) {
   fetched_.erase(chunk);
-  sender_.edit(blob_.tag()).remove(cells_of(blob_.layout(), chunk));
+  const CellRun cells = cells_of(blob_.layout(), chunk);
+  own_.remove(cells);
+  withheld_.remove(cells);
+  sender_.edit(blob_.tag()).remove(cells);
 }
 
 bool PiecePublisher::prepare(SendBlock& frame, CellRun piece, bool is_doubted) {
   const ChunkIndex chunk = frame.chunk;
   const bool is_last = piece.end == cells_of(blob_.layout(), chunk).end;
   frame.swarm = blob_.partial_file();
+  if (piece.first == 0) head_.send(frame.session);
   if (blob_.has(chunk)) {
     if ((is_last || is_doubted) && verifier_.crec(chunk) != nullptr)
       verifier_.send_crec(frame.session, chunk);
     return true;
   }
-  frame.source = fetched_.contains(chunk) ? fetch_source : relay_source;
+  frame.source = fetched_.contains(chunk) ? fetch_source : piece_source;
   if (frame.source == fetch_source) return true;
   const Download* download = arriving_.download(chunk);
   if (download == nullptr || download->submitted) return false;
   if (const auto& crec = download->crec; crec && is_last) {
-    out_.send(frame.session, CrecMessage{blob_.tag(),
-                                         chunk,
-                                         *blob_.size(),
-                                         crec->hash,
-                                         crec->signer,
-                                         crec->signature,
-                                         std::nullopt,
-                                         {},
-                                         crec->link});
+    out_.send(frame.session, CrecMessage{blob_.tag(), chunk, *blob_.size(), crec->hash,
+                                         crec->signer, crec->signature, crec->link});
   }
   return true;
 }

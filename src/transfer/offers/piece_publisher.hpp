@@ -8,6 +8,7 @@
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <map>
+#include "transfer/verify/head_attestation.hpp"
 
 namespace waggle::transfer {
 
@@ -15,8 +16,9 @@ namespace waggle::transfer {
 /// offers that cell only when it has hashed the chunk.
 class PiecePublisher final : public PieceStore {
  public:
-  PiecePublisher(const BlobState& blob, const FetchTable& fetches, const ArrivingChunks& arriving,
-                 ChunkVerifier& verifier, OfferSender& sender, OutputQueue& out);
+  PiecePublisher(const LocalNode& node, const BlobState& blob, const FetchTable& fetches,
+                 const ArrivingChunks& arriving, ChunkVerifier& verifier,
+                 const HeadAttestation& head, OfferSender& sender, OutputQueue& out);
   ~PiecePublisher() override;
   PiecePublisher(const PiecePublisher&) = delete;
   PiecePublisher& operator=(const PiecePublisher&) = delete;
@@ -28,21 +30,37 @@ class PiecePublisher final : public PieceStore {
   /// Withdraws the cells of the chunks that no fetch will complete.
   void drop_unfetched();
   void piece_arrived(OfferedPiece piece, bool is_from_faster);
-  void chunk_stored(ChunkIndex chunk);
+  void chunk_stored(ChunkIndex chunk, bool is_fetched);
+  void blob_proven();
   void withdraw(ChunkIndex chunk);
+
+  // For a multicast.
+  /// The cells that this node has fetched and can send.
+  [[nodiscard]] const CellSet& own() const { return own_; }
+  /// From now on, such cells are put on offer only by release().
+  void withhold() { is_withholding_ = true; }
+  void release(const CellSet& cells, Generation generation);
+  void stop_withholding();
 
   bool prepare(SendBlock& frame, CellRun piece, bool is_doubted) override;
 
  private:
+  /// @param cells  that this node has fetched
+  void add_own(CellRun cells);
+
+  const bool offers_unverified_;
   const BlobState& blob_;
   const FetchTable& fetches_;
   const ArrivingChunks& arriving_;
   ChunkVerifier& verifier_;
+  const HeadAttestation& head_;
   OfferSender& sender_;
   OutputQueue& out_;
 
   /// The chunks whose cells on offer lie in the buffer of a fetch, and how far that is filled.
   std::map<ChunkIndex, std::uint32_t> fetched_;
+  CellSet own_, withheld_;
+  bool is_withholding_ = false;
 };
 
 }  // namespace waggle::transfer

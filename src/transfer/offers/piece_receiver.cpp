@@ -80,25 +80,28 @@ CellSet PieceReceiver::with_place(const CellSet& cells) const {
   CellSet places =
       CellSet({0, awaited_end(demand_.need(), announcer_.piece_cells())}) | demand_.overdue();
   // The origin's bytes share the link, and other nodes wait for them.
-  if (is_fetching) return is_reading() ? cells & places : CellSet();
+  if (is_fetching) return readers_.is_awaited() ? cells & places : CellSet();
   const std::vector<ChunkIndex> begun = arriving_.chunks();
-  if (!is_reading() && !begun.empty()) places = {};
+  if (!readers_.is_awaited() && !begun.empty()) places = {};
   for (const ChunkIndex chunk : begun) places.add(cells_of(blob_.layout(), chunk));
   return cells & places;
 }
 
 bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
   const bool is_awaited =
-      is_reading() && piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
+      readers_.is_awaited() && piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
   using enum TakeWindow::Part;
   TakeWindow::Part part = is_awaited ? awaited : later;
   if (!demand_.fetching().empty() || window_.is_reserved(now)) part = spare;
   if (demand_.overdue().overlaps(piece)) part = overdue;
   if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), part))
     return false;
-  const ChunkIndex chunk = chunk_of(blob_.layout(), piece.first);
+  return begin(now, chunk_of(blob_.layout(), piece.first));
+}
+
+bool PieceReceiver::begin(TimePoint now, ChunkIndex chunk) {
   if (arriving_.contains(chunk)) return true;
-  if (!arriving_.begin(now, chunk, cell_bytes)) return false;
+  if (!arriving_.begin(now, chunk)) return false;
   publisher_.drop_unfetched();
   return true;
 }
@@ -181,7 +184,31 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
     return std::nullopt;
   }
   store(now, take, frame.chunk);
-  return BlockBuffer{blob_.id(), relay_source};
+  return BlockBuffer{blob_.id(), piece_source};
+}
+
+std::optional<BlockBuffer> PieceReceiver::on_cast(TimePoint now, const BlockFrame& frame,
+                                                  bool has_crec_first) {
+  const BlobLayout& layout = blob_.layout();
+  if (!blob_.contains(frame.chunk) || frame.offset % cell_bytes != 0 ||
+      frame.offset >= layout.chunk_size(frame.chunk) ||
+      frame.length !=
+          std::min<std::uint64_t>(cell_bytes, layout.chunk_size(frame.chunk) - frame.offset))
+    return std::nullopt;
+  const CellRun all = cells_of(layout, frame.chunk);
+  const Cell cell = all.first + frame.offset / cell_bytes;
+  // Any member can send in another's name, so the group as a whole is doubted after wrong bytes.
+  const NodeId sender{};
+  if (!demand_.wanted().contains(cell) || demand_.secured().contains(cell) ||
+      demand_.fetching().contains(cell) || announcer_.verified_only(sender).contains(cell))
+    return std::nullopt;
+  // From a peer, the last cell will come with the attestation that this node has missed.
+  if (has_crec_first && cell + 1 == all.end && !list_.has_links() &&
+      arriving_.pending_crec(frame.chunk) == nullptr)
+    return std::nullopt;
+  if (!begin(now, frame.chunk)) return std::nullopt;
+  store(now, {.session = group_session, .node = sender, .piece = {{cell, cell + 1}}}, frame.chunk);
+  return BlockBuffer{blob_.id(), piece_source};
 }
 
 void PieceReceiver::store(TimePoint now, const Take& take, ChunkIndex chunk) {
@@ -191,17 +218,15 @@ void PieceReceiver::store(TimePoint now, const Take& take, ChunkIndex chunk) {
   demand_.secure(cells);
   blame_.record(cells, take.node, take.is_verified);
   publisher_.piece_arrived(take.piece, is_slower(board.own(), board.of(take.node)));
-  arriving_.touch(now, chunk);
   progress_.block_arrived(now, chunk);
   const CellRun all = cells_of(blob_.layout(), chunk);
-  Download& download = *arriving_.download(chunk);
-  for (Cell cell = cells.first; cell < cells.end; ++cell)
-    arriving_.add(chunk, (cell - all.first) * cell_bytes, download.block_length(cell - all.first));
+  arriving_.add(now, chunk, cells.first - all.first, cells.end - all.first);
   // A last cell without an attestation comes from a node that checks the chunk by a list.
   const SwarmPeer* peer = peers_.find(take.node);
-  if (cells.end == all.end && !download.crec && !list_.has_links() && peer != nullptr)
+  if (cells.end == all.end && arriving_.pending_crec(chunk) == nullptr && !list_.has_links() &&
+      peer != nullptr)
     list_.request(now, *peer);
-  verifier_.submit(relay_source, chunk);
+  verifier_.submit(piece_source, chunk);
 }
 
 void PieceReceiver::end_takes(const auto& matches) {
@@ -251,6 +276,7 @@ void PieceReceiver::handle_timeout(TimePoint now) {
   for (Take& take : takes_) {
     if (take.deadline > now) continue;
     ++out_.stats().request_timeouts;
+    out_.stats().relay_repairs += (take.piece.cells.size() + block_cells - 1) / block_cells;
     for (Cell cell = take.piece.cells.first; cell < take.piece.cells.end; ++cell) {
       if (!here_.contains(cell)) demand_.lose({cell, cell + 1});
     }

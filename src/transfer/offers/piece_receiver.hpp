@@ -25,6 +25,10 @@ class PieceReceiver {
   /// See Exchange::block_received.
   [[nodiscard]] std::optional<BlockBuffer> on_frame(TimePoint now, SessionId session,
                                                     const BlockFrame& frame);
+  /// A frame that came by multicast.
+  /// @param has_crec_first  its sender puts a chunk's attestation before the last cell
+  [[nodiscard]] std::optional<BlockBuffer> on_cast(TimePoint now, const BlockFrame& frame,
+                                                   bool has_crec_first);
   /// These cells will not come on this session.
   void give_up(SessionId session, CellRun cells);
   /// Forgets the chunk's pieces, so that they are needed again. @pre it is not stored
@@ -49,19 +53,17 @@ class PieceReceiver {
     TimePoint sent{};
     TimePoint deadline{};
     bool is_late = false;  ///< its cells are needed again, but still accepted
-    Tally::Share room;
+    Tally::Share room{};
   };
 
   /// @param cells  offered and needed; not empty
   [[nodiscard]] OfferedPiece choose(const OfferMessage& offer, const CellSet& cells,
                                     std::uint32_t piece_cells);
-  /// False if the blob is only prefetched or read ahead.
-  [[nodiscard]] bool is_reading() const {
-    return !readers_.are_all_prefetch() && !readers_.are_all_ahead();
-  }
   /// Those of the cells for which there is memory and bandwidth to spare.
   [[nodiscard]] CellSet with_place(const CellSet& cells) const;
   [[nodiscard]] bool make_room(TimePoint now, CellRun piece);
+  /// Returns false if the chunk has no buffer and gets none.
+  [[nodiscard]] bool begin(TimePoint now, ChunkIndex chunk);
   /// Removes the takes that match. The cells of those that were not late are needed again.
   void end_takes(const auto& matches);
   void store(TimePoint now, const Take& take, ChunkIndex chunk);

@@ -19,6 +19,12 @@ constexpr std::uint64_t export_spread_pieces = 128;
 /// The best of so many takers is nearly as good as the best of all.
 constexpr std::size_t compared_takers = 8;
 
+auto* find_taker(auto& takers, SessionId session) {
+  const auto found =
+      std::ranges::find(takers, session, [](const auto& each) { return each.session; });
+  return found == takers.end() ? nullptr : &*found;
+}
+
 bool has_any(const CellSet& need, const CellSet& cells, Cell end) {
   return need.first_in(cells).value_or(cells_max) < end;
 }
@@ -67,19 +73,9 @@ void Supply::uncount(CellRun piece, Copy copy) {
   lower = lower | (CellSet(piece) & at_most_.at(generation));
 }
 
-const Supply::Taker* Supply::find(SessionId session) const {
-  const auto found = std::ranges::find(takers_, session, &Taker::session);
-  return found == takers_.end() ? nullptr : &*found;
-}
-
-Supply::Taker* Supply::find(SessionId session) {
-  const auto found = std::ranges::find(takers_, session, &Taker::session);
-  return found == takers_.end() ? nullptr : &*found;
-}
-
 void Supply::set_taker(SessionId session, const TakerLink& link, const NeedMessage& message,
                        std::uint32_t piece_cells) {
-  Taker* taker = find(session);
+  Taker* taker = find_taker(takers_, session);
   if (taker == nullptr) {
     // If all nodes had their takers in the order of arrival, they would all offer to the same one.
     const std::size_t place = mix_seed(to_value(session)) % (takers_.size() + 1);
@@ -88,14 +84,17 @@ void Supply::set_taker(SessionId session, const TakerLink& link, const NeedMessa
   taker->link = &link;
   taker->piece_cells = std::min(piece_cells, message.piece_cells);
   taker->is_prefetch = message.is_prefetch;
-  taker->overdue = message.overdue;
+  // A liar is convicted by the second copy of a failed chunk, so that must not wait behind its
+  // further bytes. A taker that doubts this node names all cells.
+  const bool is_doubted = message.verified_only.contains(cells_max - 1);
+  taker->overdue = is_doubted ? message.overdue : message.overdue | message.verified_only;
   taker->verified_only = message.verified_only;
   taker->has_verified_only = !message.verified_only.empty();
   set_need(session, message.need);
 }
 
 void Supply::set_need(SessionId session, CellSet need) {
-  Taker* taker = find(session);
+  Taker* taker = find_taker(takers_, session);
   if (taker == nullptr) return;
   taker->need = std::move(need);
   taker->awaited_end = awaited_end(taker->need, taker->piece_cells);
@@ -279,7 +278,7 @@ bool Supply::is_needed() const {
 }
 
 bool Supply::wants_verified(SessionId session, CellRun piece) const {
-  const Taker* taker = find(session);
+  const Taker* taker = find_taker(takers_, session);
   return taker != nullptr && taker->verified_only.overlaps(piece);
 }
 

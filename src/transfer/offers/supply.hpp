@@ -19,8 +19,9 @@ struct TakerLink {
   bool is_faster = false;
   bool is_silent = false;  ///< it has let an offer time out, and has not answered all since
   std::uint32_t unanswered = 0;
-  std::uint32_t piece_cells = 1;  ///< of its last offer
-  unsigned full_count = 0;        ///< times in a row that it had no room
+  std::uint32_t piece_cells = 1;             ///< of its last offer
+  unsigned full_count = 0;                   ///< times in a row that it had no room
+  Duration shortest_trip = Duration::max();  ///< from an offer to its answer
   TimePoint full_until{};
   TimePoint offered_at{};
   std::uint8_t load = 0;  ///< of its last answer; see TakeMessage
@@ -98,8 +99,6 @@ class Supply {
     CellSet need{}, overdue{}, verified_only{};
   };
 
-  [[nodiscard]] Taker* find(SessionId session);
-  [[nodiscard]] const Taker* find(SessionId session) const;
   [[nodiscard]] Generation generation_of(Cell cell) const;
   /// Unsent cells that a taker of this zone would take.
   [[nodiscard]] CellSet reserved() const;

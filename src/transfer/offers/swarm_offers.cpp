@@ -26,15 +26,21 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       arriving_(state.arriving),
       list_(proof.list),
       verifier_(proof.verifier),
+      group_(context.group),
+      work_(state.work),
       out_(context.out),
-      demand_(blob_, state.readers, state.fetches, arriving_),
+      demand_(blob_, state.readers, state.fetches, state.assembler.downloads(), arriving_),
       imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
       blame_(blob_, proof.blame, context.bans),
-      publisher_(blob_, state.fetches, arriving_, verifier_, context.offers, out_),
+      head_(context.node, blob_, arriving_, verifier_, context.bans, out_),
+      publisher_(context.node, blob_, state.fetches, arriving_, verifier_, head_, context.offers,
+                 out_),
       announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_,
                  blame_, proof.blame, list_, out_),
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
-                verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_) {}
+                verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_),
+      cast_(context.node, blob_, state.readers, state.candidates, peer_cells_, demand_, publisher_,
+            group_, out_) {}
 
 void SwarmOffers::on_need(TimePoint now, const NodeId& node, const NeedMessage& message) {
   if (peers_.find(node) == nullptr) return;
@@ -48,37 +54,66 @@ void SwarmOffers::on_offer(TimePoint now, SessionId session, const NodeId& node,
   receiver_.on_offer(now, session, node, message);
 }
 
-void SwarmOffers::on_have(const NodeId& node, std::span<const ChunkIndex> chunks) {
+void SwarmOffers::on_have(TimePoint now, const NodeId& node, std::span<const ChunkIndex> chunks) {
   if (!blob_.may_offer() || peers_.find(node) == nullptr) return;
+  peer_cells_.heard(now, node);
   for (const ChunkIndex chunk : chunks) {
     if (blob_.contains(chunk) && !blob_.has(chunk))
       peer_cells_.add(node, cells_of(blob_.layout(), chunk));
   }
 }
 
-bool SwarmOffers::on_crec(TimePoint now, SessionId, const NodeId& node,
+bool SwarmOffers::on_crec(TimePoint now, SessionId session, const NodeId& node,
                           const CrecMessage& message) {
   const Download* download = blob_.may_offer() ? arriving_.download(message.chunk) : nullptr;
-  if (download == nullptr) return false;
-  if (download->submitted || peers_.find(node) == nullptr) return true;
+  const SwarmPeer* peer = peers_.find(node);
+  if (download == nullptr || (peer != nullptr && !peer->has_offers)) return false;
+  if (download->submitted || (peer == nullptr && session != group_session)) return true;
   blame_.record_attestation(node, message, !download->crec);
-  if (download->crec || verifier_.offer_crec(now, node, relay_source, message)) return true;
-  // Its signer is banned.
-  reject(message.chunk, false);
+  // It fails if its signer is banned.
+  if (!download->crec && !verifier_.offer_crec(now, node, piece_source, message))
+    reject(message.chunk, ArrivingChunks::Retry::whole);
+  verifier_.link_arrived();
   return true;
 }
 
-void SwarmOffers::reject(ChunkIndex chunk, bool may_take_again) {
-  arriving_.count_failure(chunk, may_take_again);
-  receiver_.discard(chunk);
-  out_.emit(DropBuffer{blob_.id(), chunk, relay_source});
+void SwarmOffers::on_cast(TimePoint now, const CastMessage& message) {
+  if (!blob_.may_offer() || blob_.size() != message.size || blame_.is_doubted(NodeId{})) return;
+  listens_until_ = now + MulticastGroup::pause;
+  demand_.set_upcoming(message.upcoming);
 }
 
-void SwarmOffers::peer_ready(const NodeId& node) {
-  if (!blob_.uses_offers()) return;
-  announcer_.repeat_to(node);
-  const SwarmPeer* peer = peers_.find(node);
-  have_peers_changed_ = have_peers_changed_ || peer->all;
+std::optional<BlockBuffer> SwarmOffers::on_frame(TimePoint now, SessionId session,
+                                                 const BlockFrame& frame) {
+  const bool is_cast = session == group_session;
+  const auto place = is_cast ? receiver_.on_cast(now, frame, is_listening())
+                             : receiver_.on_frame(now, session, frame);
+  if (!place) return std::nullopt;
+  if (!is_cast) group_.piece_arrived(now);
+  if (is_cast && is_listening()) listens_until_ = now + MulticastGroup::pause;
+  head_.release_to_readers();
+  return place;
+}
+
+bool SwarmOffers::may_request(const SwarmPeer& peer, ChunkIndex chunk) const {
+  return !blob_.may_offer() || arriving_.is_pull_only(chunk) ||
+         (!peer.has_offers && imports_.leased().overlaps(cells_of(blob_.layout(), chunk)));
+}
+
+void SwarmOffers::reject(ChunkIndex chunk, ArrivingChunks::Retry retry) {
+  arriving_.failed(chunk, retry);
+  receiver_.discard(chunk);
+  out_.emit(DropBuffer{blob_.id(), chunk, piece_source});
+}
+
+void SwarmOffers::peer_ready(TimePoint now, const SwarmPeer& peer) {
+  announcer_.repeat_to(peer.node);
+  have_peers_changed_ = have_peers_changed_ || peer.all || !peer.has_offers;
+  if (peer.has_offers || !peer.counted || peer.all) return;
+  std::vector<ChunkIndex> chunks;
+  for (auto i = peer.have.find(true); i; i = peer.have.find(true, *i + 1))
+    chunks.push_back(ChunkIndex{static_cast<std::uint32_t>(*i)});
+  on_have(now, peer.node, chunks);
 }
 
 void SwarmOffers::node_banned(const NodeId& node) {
@@ -93,10 +128,13 @@ void SwarmOffers::node_banned(const NodeId& node) {
   }
 }
 
-void SwarmOffers::chunk_stored(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks) {
+void SwarmOffers::chunk_stored(TimePoint now, ChunkIndex chunk, ChunkSource source,
+                               std::span<const ChunkHash> blocks) {
+  if (arriving_.contains(chunk)) verifier_.dispute_pending(chunk);
+  arriving_.end(chunk);
   if (!blob_.may_offer()) return;
   receiver_.chunk_stored(chunk);
-  publisher_.chunk_stored(chunk);
+  publisher_.chunk_stored(chunk, source == ChunkSource::upstream);
   const auto* own = verifier_.crec(chunk);
   const Crec* truth = own != nullptr ? &own->crec : nullptr;
   for (const NodeId& node : blame_.chunk_proven(now, chunk, blocks, truth))
@@ -114,16 +152,21 @@ void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download downloa
     have_peers_changed_ = true;
   }
   blame_.chunk_failed(chunk, blocks);
-  reject(chunk, !arriving_.failures().contains(chunk));
+  ++out_.stats().relay_failures;
+  using enum ArrivingChunks::Retry;
+  reject(chunk, arriving_.failures().contains(chunk) ? whole : verified_pieces);
 }
 
 void SwarmOffers::reset() {
-  if (!blob_.uses_offers()) return;
+  arriving_.reset();
   receiver_.reset();
   demand_.reset();
   imports_.reset();
   blame_.reset();
+  head_.reset();
   publisher_.reset();
+  cast_.reset();
+  listens_until_.reset();
   have_peers_changed_ = true;
 }
 
@@ -142,6 +185,14 @@ void SwarmOffers::tick(TimePoint now) {
   demand_.mark_overdue(now, patience(now), peer_cells_.stored());
   if (!demand_.awaited_for(now, overdue_wait_max).empty()) window_.reserve(now + reserve_time);
   peer_cells_.note_overdue(now, demand_.overdue());
+  if (listens_until_ && *listens_until_ <= now) {
+    listens_until_.reset();
+    demand_.set_upcoming({});
+  }
+  if (!demand_.overdue().empty() &&
+      (announcer_.has_holder() ||
+       demand_.overdue().first_in(peer_cells_.covered() | peer_cells_.stored())))
+    group_.complain(now);
   review_arriving(now);
 }
 
@@ -152,21 +203,25 @@ void SwarmOffers::review_arriving(TimePoint now) {
     if (download.submitted || receiver_.awaits(chunk)) continue;
     const bool is_stale = !arriving_.is_flowing(now, chunk, std::chrono::seconds(1));
     if (download.state == Download::State::verifying) {
+      if (download.crec) continue;  // see ChunkVerifier::stop_awaiting_links
       lacks_proof = true;
-      if (is_stale && !list_.is_awaited(now)) reject(chunk, false);
+      if (is_stale && !list_.is_awaited(now)) reject(chunk, ArrivingChunks::Retry::whole);
       continue;
     }
-    const bool is_wanted = demand_.wanted().overlaps(cells_of(blob_.layout(), chunk));
+    const CellRun cells = cells_of(blob_.layout(), chunk);
+    const bool is_wanted = demand_.wanted().overlaps(cells);
     // A slow node may take long for the rest of a chunk, and should not receive its start twice.
     const bool is_in_the_way = !arriving_.has_ample_room() && arriving_.is_silent(now, chunk);
-    // The origin is not asked for a chunk that has begun to arrive.
-    const bool has_source = announcer_.has_holder() || peer_cells_.may_come(chunk);
+    // Neither the origin nor an old peer is asked for a chunk that has begun to arrive.
+    const bool has_source = (announcer_.has_holder() || peer_cells_.may_come(chunk)) &&
+                            !(peers_.has_old_peers() && imports_.leased().overlaps(cells));
     if (is_in_the_way || (is_stale && !(is_wanted && has_source))) receiver_.discard(chunk);
   }
   if (lacks_proof) list_.request_from_next_peer(now);
 }
 
 void SwarmOffers::advance(TimePoint now, bool is_active) {
+  if (blob_.is_recovering() && blob_.is_proven()) publisher_.blob_proven();
   if (!blob_.may_offer() || !blob_.is_file_open()) return;
   if (std::exchange(have_peers_changed_, false)) {
     peer_cells_.refresh();
@@ -180,16 +235,22 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
     publisher_.drop_unfetched();
     peer_cells_.mute(now, demand_.fetching());
   }
-  announcer_.announce(now, imports_.update(now) || has_news,
+  const bool has_new_imports = imports_.update(now);
+  if (has_new_imports && peers_.has_old_peers()) work_.wake_all_peers();
+  announcer_.set_listening(is_listening());
+  announcer_.announce(now, has_new_imports || has_news,
                       !upstream_.is_denied() && upstream_.failures() == 0);
+  cast_.advance(now);
 }
 
 std::optional<TimePoint> SwarmOffers::deadline() const {
   if (!blob_.may_offer() || !blob_.is_file_open()) return std::nullopt;
-  return earliest(receiver_.deadline(), earliest(announcer_.deadline(), peer_cells_.deadline()));
+  return earliest(earliest(receiver_.deadline(), cast_.deadline()),
+                  earliest(announcer_.deadline(), peer_cells_.deadline()));
 }
 
 void SwarmOffers::check_invariants() const {
+  arriving_.check_invariants();
   demand_.check_invariants();
   receiver_.check_invariants();
 }

@@ -6,6 +6,7 @@
 #include "transfer/origin/upstream_status.hpp"
 
 #include <span>
+#include "transfer/multicast/cast_sender.hpp"
 
 namespace waggle::transfer {
 
@@ -13,7 +14,7 @@ struct ExchangeContext;
 struct StateLayer;
 struct ProofLayer;
 
-/// Without BlobState::uses_offers() all inputs do nothing.
+/// Without BlobState::may_offer() it only serves the blob once that is proven.
 class SwarmOffers {
  public:
   SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
@@ -21,18 +22,24 @@ class SwarmOffers {
   // Messages.
   void on_need(TimePoint now, const NodeId& node, const NeedMessage& message);
   void on_offer(TimePoint now, SessionId session, const NodeId& node, const OfferMessage& message);
-  void on_have(const NodeId& node, std::span<const ChunkIndex> chunks);
+  void on_have(TimePoint now, const NodeId& node, std::span<const ChunkIndex> chunks);
   /// Returns false if the attestation belongs to a chunk that was requested whole.
   bool on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
+  void on_cast(TimePoint now, const CastMessage& message);
+  /// See Exchange::block_received. @pre frame.relayed
+  [[nodiscard]] std::optional<BlockBuffer> on_frame(TimePoint now, SessionId session,
+                                                    const BlockFrame& frame);
+  [[nodiscard]] HeadAttestation& head() { return head_; }
   [[nodiscard]] PieceReceiver& receiver() { return receiver_; }
   [[nodiscard]] PiecePublisher& publisher() { return publisher_; }
 
   /// The peer has stated its size and its chunks.
-  void peer_ready(const NodeId& node);
+  void peer_ready(TimePoint now, const SwarmPeer& peer);
   void peers_changed() { have_peers_changed_ = true; }
   void node_banned(const NodeId& node);
   /// @param blocks  the hashes of its blocks, if they are known
-  void chunk_stored(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks);
+  void chunk_stored(TimePoint now, ChunkIndex chunk, ChunkSource source,
+                    std::span<const ChunkHash> blocks);
   /// A chunk that was put together from pieces has failed its proof.
   void chunk_failed(TimePoint now, ChunkIndex chunk, Download download,
                     std::span<const ChunkHash> blocks);
@@ -44,13 +51,21 @@ class SwarmOffers {
   void advance(TimePoint now, bool is_active);
   [[nodiscard]] std::optional<TimePoint> deadline() const;
   /// See Swarm::is_waiting.
-  [[nodiscard]] bool is_waiting() const { return imports_.is_waiting(); }
+  [[nodiscard]] bool is_waiting() const { return imports_.is_waiting() || cast_.is_waiting(); }
+  /// True while another node multicasts the blob.
+  [[nodiscard]] bool is_listening() const { return listens_until_.has_value(); }
+  /// True if the chunk may be requested whole, because it cannot come in pieces or this node
+  /// imports it from a peer that makes no offers.
+  [[nodiscard]] bool may_request(const SwarmPeer& peer, ChunkIndex chunk) const;
+  /// False if may_request() is false for all.
+  [[nodiscard]] bool uses_requests() const {
+    return !blob_.may_offer() || !arriving_.failures().empty() || peers_.has_old_peers();
+  }
   void check_invariants() const;
 
  private:
   /// Drops a chunk that is wrong or cannot be proven.
-  /// @param may_take_again  false: it is requested whole from a peer with a proof, or else fetched
-  void reject(ChunkIndex chunk, bool may_take_again);
+  void reject(ChunkIndex chunk, ArrivingChunks::Retry retry);
   /// After so long a reader's next chunk is overdue.
   [[nodiscard]] Duration patience(TimePoint now) const;
   /// Frees the buffers of chunks that will not be completed or proven.
@@ -65,14 +80,19 @@ class SwarmOffers {
   ArrivingChunks& arriving_;
   MidstateList& list_;
   ChunkVerifier& verifier_;
+  MulticastGroup& group_;
+  PendingWork& work_;
   OutputQueue& out_;
 
   Demand demand_;
   ZoneImports imports_;
   PieceBlame blame_;
+  HeadAttestation head_;
   PiecePublisher publisher_;
   NeedAnnouncer announcer_;
   PieceReceiver receiver_;
+  CastSender cast_;
+  std::optional<TimePoint> listens_until_;
   bool have_peers_changed_ = false;
 };
 

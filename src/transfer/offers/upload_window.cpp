@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 namespace {
@@ -11,6 +12,9 @@ namespace {
 /// pieces as a taker has open. With half of that, equal nodes use only 93 % of their links.
 constexpr int queued_pieces = 5;
 constexpr int queued_pieces_max = 12;
+/// So much of a round trip may be spent in queues. More would be this node's own queue, beyond the
+/// driver's sight, which a wider window would only lengthen.
+constexpr int trip_pieces_max = 6;
 /// The pace of offers, and for how many pieces' time an unused part of it is saved.
 constexpr int offers_per_piece = 2;
 constexpr int burst_pieces = 3;
@@ -22,10 +26,11 @@ constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 }  // namespace
 
 bool UploadWindow::has_room(Duration length) const {
-  const double seconds =
-      to_seconds(round_trip_) / std::max(taken_share_, taken_share_min) / slowdown_;
-  return waiting_ < queued_pieces_max * length &&
-         open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
+  const Duration delay =
+      std::min(round_trip_, path_delay_ + int(KNOB(DP, trip_pieces_max)) * length);
+  const double seconds = to_seconds(delay) / std::max(taken_share_, taken_share_min) / slowdown_;
+  return waiting_ < int(KNOB(QM, queued_pieces_max)) * length &&
+         open_ + waiting_ < from_seconds(seconds + KNOB(QP, queued_pieces) * to_seconds(length));
 }
 
 Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * round_trip_; }
@@ -41,10 +46,11 @@ void UploadWindow::offered(TimePoint now, Duration length) {
       std::max(next_offer_at_, now - burst_pieces * length) + length / offers_per_piece;
 }
 
-void UploadWindow::answered(Duration length, std::optional<Duration> round_trip, bool is_taken) {
+void UploadWindow::answered(Duration length, std::optional<RoundTrip> round_trip, bool is_taken) {
   open_ -= length;
   if (!round_trip) return;
-  round_trip_ += (*round_trip - round_trip_) / 8;
+  round_trip_ += (round_trip->latest - round_trip_) / 8;
+  path_delay_ += (round_trip->shortest - path_delay_) / 8;
   taken_share_ += ((is_taken ? 1 : 0) - taken_share_) / 16;
 }
 

@@ -14,6 +14,10 @@ namespace waggle::transfer {
 /// cover one round trip, and a few more pieces may wait. Amounts are times on this node's link.
 class UploadWindow {
  public:
+  /// Of the offers on one session.
+  struct RoundTrip {
+    Duration latest{}, shortest{};
+  };
   struct Piece {
     SessionId session{};
     std::uint32_t bytes = 0;
@@ -35,7 +39,7 @@ class UploadWindow {
 
   void offered(TimePoint now, Duration length);
   /// @param round_trip  empty if the offer has timed out, or went to a slower node
-  void answered(Duration length, std::optional<Duration> round_trip, bool is_taken);
+  void answered(Duration length, std::optional<RoundTrip> round_trip, bool is_taken);
   /// No offer has been answered in time, so the round trip may be longer than it seemed.
   void lengthen_round_trip();
   void queued(TimePoint now, SessionId session, std::uint32_t bytes, Duration length);
@@ -51,6 +55,7 @@ class UploadWindow {
   Duration open_{};
   Duration waiting_{};  ///< of the pieces that are not stuck
   Duration round_trip_{};
+  Duration path_delay_{};  ///< its part that is no queue
   double taken_share_ = 1;
   double slowdown_ = 1;  ///< pieces take so many times longer to leave than the stated rate says
   TimePoint moved_{};

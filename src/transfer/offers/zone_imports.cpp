@@ -39,10 +39,13 @@ void ZoneImports::for_each_run(const CellSet& cells, const auto& visit) const {
 
 void ZoneImports::review_holders(TimePoint now, const PeerSet& peers) {
   has_near_holder_ = has_far_holder_ = false;
+  has_old_peers_ = peers.has_old_peers();
   const StatusBoard& board = candidates_.board();
   for (const NodeId& holder : candidates_.holders()) {
     const SwarmPeer* peer = peers.find(holder);
-    if (candidates_.is_far(holder)) {
+    const bool has_offers =
+        peer != nullptr && peer->counted ? peer->has_offers : !node_.view().has_relay_members();
+    if (candidates_.is_far(holder) || !has_offers) {
       has_far_holder_ = has_far_holder_ || (peer != nullptr && peer->counted);
     } else if (!is_slower(board.of(holder), board.own()) && !candidates_.is_excluded(now, holder) &&
                !peer_cells_.is_mute(holder) &&
@@ -78,9 +81,10 @@ void ZoneImports::lease_next(TimePoint now) {
   fetched_ = demand_.fetching();
   const CellSet need =
       has_far_holder_ ? demand_.need() : demand_.need() & (peer_cells_.near() | peer_cells_.far());
-  const std::uint64_t lead = std::max<std::uint64_t>(
-      import_lead_pieces * piece_cells_for(candidates_.board().own(), layout),
-      layout.chunk_bytes() / cell_bytes);
+  const std::uint64_t lead =
+      std::max<std::uint64_t>(static_cast<std::uint64_t>(KNOB(IL, import_lead_pieces)) *
+                                  piece_cells_for(candidates_.board().own(), layout),
+                              layout.chunk_bytes() / cell_bytes);
   // Earlier cells may have appeared since a lease began, and the zone should not wait for those.
   const CellSet distant = demand_.need() & CellSet({need.after(3 * lead), cells_max});
   const CellSet unwanted = regular_ - demand_.wanted() - demand_.secured();
@@ -112,7 +116,7 @@ void ZoneImports::lease_overdue(TimePoint now) {
 
 bool ZoneImports::update(TimePoint now) {
   is_waiting_ = false;
-  if (!candidates_.has_zones()) return false;
+  if (!candidates_.has_zones() && !has_old_peers_) return false;
   lease_next(now);
   if (!overdue_.empty() || !demand_.overdue().empty()) lease_overdue(now);
   const CellSet before = std::exchange(leased_, regular_ | overdue_);

@@ -1,5 +1,5 @@
-// The chunks that this node takes from other zones. A lease makes one node of a zone the importer
-// of a chunk, as it does for the origin.
+// The chunks that this node takes from other zones, or from nodes of older releases. A lease makes
+// one node of a zone the importer of a chunk, as it does for the origin.
 #pragma once
 
 #include "transfer/offers/demand.hpp"
@@ -54,7 +54,7 @@ class ZoneImports {
   CellSet regular_, overdue_;  ///< by scope
   CellSet leased_;             ///< in either
   CellSet fetched_;  ///< from the origin; they are leased so that nobody imports them again
-  bool has_near_holder_ = false, has_far_holder_ = false;
+  bool has_near_holder_ = false, has_far_holder_ = false, has_old_peers_ = false;
   bool is_waiting_ = false;
 };
 

@@ -11,7 +11,7 @@ namespace waggle::transfer {
 ClaimDemand::ClaimDemand(const BlobState& blob, const ReaderSet& readers, const FetchTable& fetches,
                          const UpstreamStatus& upstream, HeldClaims& held,
                          const TransferProgress& progress, const ChunkSources& sources,
-                         const PeerBans& bans, const OriginLedger& origins,
+                         const PeerBans& bans, const OriginLedger& origins, const ClusterView& view,
                          const SwarmTuning::Extents& tuning)
     : blob_(blob),
       readers_(readers),
@@ -22,6 +22,7 @@ ClaimDemand::ClaimDemand(const BlobState& blob, const ReaderSet& readers, const 
       sources_(sources),
       bans_(bans),
       origins_(origins),
+      view_(view),
       tuning_(tuning) {}
 
 std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
@@ -59,17 +60,20 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
     return;  // one request to a holder does it
   // This node would decline the grant, but learns from it that no other node is fetching.
   if (upstream_.has_given_up() && held_.awaits_grant()) extents = 1;
-  const bool is_finished_segment = blob_.is_provisional() && blob_.size() && blob_.have().all();
+  const bool is_finished_segment = blob_.is_provisional() && blob_.is_received();
+  // Older releases push a blob to all that want the whole of it.
+  const bool is_partial =
+      readers_.are_partial() || is_finished_segment || view_.has_relay_members();
   WantState state{.upstream_bytes = origins_.bytes(blob_.server()),
                   .demand = extents,
                   .holders_failed = sources_.have_holders_failed(now),
                   .logged_in = upstream_.is_logged_in(),
-                  .is_partial = readers_.are_partial() || is_finished_segment};
+                  .is_partial = is_partial};
   if (!blob_.is_recovering()) {  // without a size there is only one claim, for the whole blob
     state.size = blob_.size();
     state.extents_done = blob_.extents_done();
   }
-  if (const auto banned = bans_.latest(now)) state.banned = hop_name(*banned);
+  if (const auto banned = bans_.latest(now)) state.banned = short_name(*banned);
   held_.want(now, state);
 }
 

@@ -22,7 +22,7 @@ class ClaimDemand {
   ClaimDemand(const BlobState& blob, const ReaderSet& readers, const FetchTable& fetches,
               const UpstreamStatus& upstream, HeldClaims& held, const TransferProgress& progress,
               const ChunkSources& sources, const PeerBans& bans, const OriginLedger& origins,
-              const SwarmTuning::Extents& tuning);
+              const ClusterView& view, const SwarmTuning::Extents& tuning);
 
   /// How many of `most` extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now, std::uint32_t most) const;
@@ -40,6 +40,7 @@ class ClaimDemand {
   const ChunkSources& sources_;
   const PeerBans& bans_;
   const OriginLedger& origins_;
+  const ClusterView& view_;
   const SwarmTuning::Extents& tuning_;
 };
 

@@ -29,8 +29,7 @@ bool suits_comparison(const BlobState& blob, ExtentIndex extent, std::uint32_t f
 ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
-                             const MulticastChannel& multicast, const ChunkSources& sources,
-                             OriginRequests& requests)
+                             const ChunkSources& sources, OriginRequests& requests)
     : node_(node),
       blob_(blob),
       work_(work),
@@ -38,7 +37,6 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       fetches_(fetches),
       upstream_(upstream),
       held_(held),
-      multicast_(multicast),
       sources_(sources),
       requests_(requests) {}
 
@@ -76,7 +74,6 @@ void ExtentFetcher::feed(TimePoint now, ChunkRun chunks) {
   work_.claims_changed();
 }
 
-// As a bypass, the fetch relays only what is not on its way from another node.
 void ExtentFetcher::start_feed(TimePoint now) {
   if (!feed_ || !blob_.is_file_open()) return;
   requests_.start(now, FetchKind::bypass, ExtentIndex{0}, *feed_, std::nullopt, 0,
@@ -205,8 +202,7 @@ bool ExtentFetcher::start(TimePoint now, const Part& part, std::size_t permits) 
     permit = requests_.permits().granted();
     if (!permit) return false;
   }
-  // Receivers of a multicast take a gap for a loss, so they could not be sent tails.
-  const std::uint64_t lead_max = multicast_.takes_stripes(now) ? 0 : lead_bytes();
+  const std::uint64_t lead_max = lead_bytes();
   const FetchKind kind = is_claimed ? FetchKind::claimed : FetchKind::unclaimed;
   if (!blob_.size()) {
     requests_.start_unsized(now, kind, permit,
@@ -250,10 +246,7 @@ bool ExtentFetcher::prefers_parts_in_order(TimePoint now) const {
   const bool is_long =
       *blob_.size() > lead.long_blob_bytes &&
       window.pace().time_for(*blob_.size() - blob_.have_bytes()) >= lead.long_blob_time;
-  const bool is_crowd = !blob_.uses_offers() && sources_.wanter_count() >= lead.crowd_wanters &&
-                        !window.has_refused(now);
-  return (is_long || is_crowd || multicast_.has_sent(now)) && window.tail_bytes(now) &&
-         may_cut_lead();
+  return is_long && window.tail_bytes(now) && may_cut_lead();
 }
 
 bool ExtentFetcher::invites_comparison(TimePoint now) const {
@@ -353,10 +346,7 @@ std::optional<ExtentFetcher::Part> ExtentFetcher::next_part(TimePoint now) const
     if (fetches_.is_fetching() || blob_.have().count() == layout.chunk_count()) return std::nullopt;
     return Part{*held_.to_fetch().begin(), {0, layout.chunk_count()}};
   }
-  // Receivers of a multicast take a gap within an extent for a loss.
-  const bool is_ordered = multicast_.has_sent(now);
   for (const ExtentIndex extent : held_.to_fetch()) {
-    if (is_ordered && fetches_.is_open(extent)) continue;
     ChunkRun run = chunks_of_extent(layout, extent);
     while (run.first < run.end && !is_needed(now, run.first)) ++run.first;
     if (run.first < run.end) return part_of(now, run, part_chunks());

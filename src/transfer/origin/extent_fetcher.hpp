@@ -3,7 +3,6 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
@@ -25,8 +24,7 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const MulticastChannel& multicast, const ChunkSources& sources,
-                OriginRequests& requests);
+                HeldClaims& held, const ChunkSources& sources, OriginRequests& requests);
 
   void granted(TimePoint now, ExtentIndex extent);
   /// A fetch that has delivered bytes finishes its current chunk.
@@ -108,7 +106,6 @@ class ExtentFetcher {
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
-  const MulticastChannel& multicast_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
 

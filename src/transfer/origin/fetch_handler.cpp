@@ -7,8 +7,7 @@ namespace waggle::transfer {
 
 FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, FetchTable& fetches,
                            UpstreamStatus& upstream, HeldClaims& held, TransferProgress& progress,
-                           OriginRequests& requests, FetcherProbe& probe, BlobLifecycle& lifecycle,
-                           ChunkIntake& intake)
+                           OriginRequests& requests, BlobLifecycle& lifecycle, ChunkIntake& intake)
     : blob_(blob),
       work_(work),
       fetches_(fetches),
@@ -16,7 +15,6 @@ FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, FetchTable&
       held_(held),
       progress_(progress),
       requests_(requests),
-      probe_(probe),
       lifecycle_(lifecycle),
       intake_(intake) {}
 
@@ -61,7 +59,6 @@ void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes, b
   const SwarmFetch* fetch = fetches_.find_running(id);
   if (fetch == nullptr) return;
   progress_.origin_responded(now);
-  if (fetch->kind != FetchKind::bypass) probe_.note_own_fetch(now);
   if (requests_.received(now, id, bytes, is_behind)) work_.claims_changed();
   if (fetch->kind == FetchKind::whole && held_.owns_whole()) {
     const BlobLayout& layout = blob_.layout();
@@ -79,7 +76,7 @@ void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
   if (verdict != ChunkVerdict::ok) return lifecycle_.fail(now, SwarmError::store_failed);
   requests_.chunk_stored(now, id, chunk);
   upstream_.delivered(blob_.layout().chunk_size(chunk));
-  intake_.fetched(now, fetch->kind, chunk, blocks, link, signature);
+  intake_.fetched(now, chunk, blocks, link, signature);
   if (blob_.is_ended()) return;
   fetch = fetches_.find(id);  // a verdict on the whole blob ends all fetches
   if (fetch != nullptr && (fetch->cancel_at_chunk || (fetch->is_cut && fetch->next >= fetch->end)))

@@ -4,7 +4,6 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/multicast/fetcher_probe.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
@@ -26,8 +25,7 @@ class FetchHandler {
  public:
   FetchHandler(const BlobState& blob, PendingWork& work, FetchTable& fetches,
                UpstreamStatus& upstream, HeldClaims& held, TransferProgress& progress,
-               OriginRequests& requests, FetcherProbe& probe, BlobLifecycle& lifecycle,
-               ChunkIntake& intake);
+               OriginRequests& requests, BlobLifecycle& lifecycle, ChunkIntake& intake);
 
   void on_head(TimePoint now, FetchId id, const FetchHead& head);
   void on_progress(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind = false);
@@ -45,7 +43,6 @@ class FetchHandler {
   HeldClaims& held_;
   TransferProgress& progress_;
   OriginRequests& requests_;
-  FetcherProbe& probe_;
   BlobLifecycle& lifecycle_;
   ChunkIntake& intake_;
 };

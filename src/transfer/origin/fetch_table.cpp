@@ -1,5 +1,4 @@
-// FetchTable: the origin requests that one swarm has under way, and the flow-control window that
-// limits them.
+// FetchTable: the origin requests that one swarm has under way.
 #include "transfer/origin/fetch_table.hpp"
 
 #include <algorithm>

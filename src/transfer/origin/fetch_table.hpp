@@ -1,4 +1,4 @@
-// The origin requests that one swarm has under way, and the flow-control window that limits them.
+// The origin requests that one swarm has under way.
 #pragma once
 
 #include "base/ids.hpp"
@@ -6,7 +6,6 @@
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/origin/swarm_routes.hpp"
-#include "transfer/relay/fetch_window.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 
@@ -54,7 +53,7 @@ struct SwarmFetch {
 class FetchTable {
  public:
   FetchTable(const LocalNode& node, const BlobState& blob, SwarmRoutes& routes)
-      : node_(node), blob_(blob), routes_(routes), window_(node.tuning().fetch_window) {}
+      : node_(node), blob_(blob), routes_(routes) {}
 
   /// Returns the fetch's id, under which the driver's reports reach this swarm.
   FetchId add(const SwarmFetch& fetch);
@@ -89,9 +88,6 @@ class FetchTable {
   /// @param is_behind  more bytes wait in its socket
   void lead_advanced(TimePoint now, FetchId id, std::optional<Duration> to_tail, bool is_behind);
 
-  [[nodiscard]] FetchWindow& window() { return window_; }
-  void reset_window() { window_ = FetchWindow(node_.tuning().fetch_window); }
-
   /// Includes canceled fetches whose end the driver has not reported yet.
   [[nodiscard]] const std::map<FetchId, SwarmFetch>& all() const { return fetches_; }
   [[nodiscard]] bool empty() const { return fetches_.empty(); }
@@ -107,12 +103,8 @@ class FetchTable {
   [[nodiscard]] bool is_open(ExtentIndex extent) const;
   /// Bypasses do not count.
   [[nodiscard]] bool is_fetching(ExtentIndex extent) const;
-  /// True if this node fetches and its flow-control window is full.
-  [[nodiscard]] bool is_window_full(TimePoint now) const {
-    return is_fetching() && window_.is_full(now);
-  }
   /// True for a lead that will soon meet a tail. What then waits in its socket has been sent twice,
-  /// so it never waits for the relay.
+  /// so it never pauses.
   [[nodiscard]] bool is_draining(FetchId id) const { return draining_ == id; }
   /// True while bytes wait in the socket of that lead.
   [[nodiscard]] bool has_backlog(TimePoint now) const { return now < backlog_until_; }
@@ -124,7 +116,6 @@ class FetchTable {
   const BlobState& blob_;
   SwarmRoutes& routes_;
 
-  FetchWindow window_;
   std::map<FetchId, SwarmFetch> fetches_;
   std::optional<FetchId> draining_;
   TimePoint backlog_until_{};

@@ -1,9 +1,9 @@
 // Measures this node's link with one chunk from the origin, where tests with peers cannot.
 #pragma once
 
+#include "transfer/links/link_keeper.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/swarm/reader_set.hpp"
-#include "transfer/waves/wave_keeper.hpp"
 
 namespace waggle::transfer {
 
@@ -14,7 +14,7 @@ class LinkProbe {
   /// All must outlive the object.
   LinkProbe(const BlobState& blob, const ReaderSet& readers, const FetchTable& fetches,
             const ArrivingChunks& arriving, const UpstreamStatus& upstream,
-            const ChunkSources& sources, OriginRequests& requests, WaveKeeper& keeper)
+            const ChunkSources& sources, OriginRequests& requests, LinkKeeper& keeper)
       : blob_(blob),
         readers_(readers),
         fetches_(fetches),
@@ -34,7 +34,7 @@ class LinkProbe {
   const UpstreamStatus& upstream_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  WaveKeeper& keeper_;
+  LinkKeeper& keeper_;
   bool has_probed_ = false;
 };
 

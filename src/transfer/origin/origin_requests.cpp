@@ -36,7 +36,7 @@ std::uint64_t OriginRequests::bytes_of(const SwarmFetch& fetch) const {
 }
 
 bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) const {
-  return arriving_.is_flowing(now, ChunkIndex{chunk}, tuning_.relay_gap_max) ||
+  return arriving_.is_flowing(now, ChunkIndex{chunk}, tuning_.piece_gap_max) ||
          sources_.is_expected_by_peers(ChunkIndex{chunk}) || is_lease_denied(chunk);
 }
 
@@ -79,8 +79,6 @@ void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
   fetch.continues = command.continues = plan.continues;
   fetch.is_hedge = sources_.are_holders_slow() &&
                    !(is_slicing_ && sources_.partial_wanters().has_slice_readers());
-  // A follower pushes nothing, and may be the only node that the origin answers.
-  if (sources_.had_followers()) fetch.is_hedge = true;
   fetch.is_streamed = is_streaming() && fetch.kind != FetchKind::bypass;
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
@@ -209,7 +207,6 @@ void OriginRequests::assign_chunks(TimePoint now, FetchId id, bool is_whole) {
     fetches_.cover_blob(id);
     responses_.drop(id);
   }
-  if (sources_.had_followers() && !sources_.are_holders_slow()) fetches_.end_hedge(id);
   if (is_slicing_ && sources_.are_holders_slow()) {
     fetches_.end_hedge(id);
     for (std::uint32_t i = fetch.next; i < fetch.end; ++i) assembler_.cancel_pulls(ChunkIndex{i});
@@ -296,9 +293,8 @@ bool OriginRequests::holds_leases(const SwarmFetch& fetch) const {
 }
 
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
-  const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.relay_gap_max;
-  if (awaits_peers(now) || sources_.is_named_by_faster(ChunkIndex{run.first}) ||
-      sources_.is_expected_by_peers(ChunkIndex{run.first}) ||
+  const Duration gap = is_slicing_ ? tuning_.patience_max : tuning_.piece_gap_max;
+  if (awaits_peers(now) || sources_.is_expected_by_peers(ChunkIndex{run.first}) ||
       arriving_.is_flowing(now, ChunkIndex{run.first}, gap))
     return std::nullopt;
   return leases_.acquire(now, leased_blob(), run, is_among_slices());

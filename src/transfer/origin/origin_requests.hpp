@@ -127,7 +127,7 @@ class OriginRequests {
   std::optional<SwarmFetch> remove(TimePoint now, FetchId id);
   /// True while new peers have not said yet which chunks they have.
   [[nodiscard]] bool awaits_peers(TimePoint now) const;
-  /// See Leases::acquire. Also empty while peers may yet turn out to have or to relay the chunks.
+  /// See Leases::acquire. Also empty while peers may yet turn out to have or to fetch the chunks.
   [[nodiscard]] std::optional<ChunkRun> lease(TimePoint now, ChunkRun run);
   void renew_leases(TimePoint now);
 

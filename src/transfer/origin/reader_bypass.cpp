@@ -77,12 +77,9 @@ Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
   const bool is_segment = readers_.read_ahead() == ReadAhead::none;
   const bool is_queued =
       (has_source || (is_segment && !reader.lazy)) && sources_.is_behind_others(now);
-  if (is_queued && (is_segment || (sources_.is_link_full() && sources_.is_node_slow())))
+  if (is_queued && (is_segment || sources_.is_link_full()))
     return readers_.patience() * tuning_.queued_segment_factor;
-  // The nodes ahead wait up to twice as long, and the chunk must then pass down the chain.
-  if ((sources_.is_link_full() || sources_.is_following()) && !reader.lazy)
-    return readers_.patience() * 5 / 2;
-  if (is_queued) return readers_.patience() * 2;
+  if (is_queued || (sources_.is_link_full() && !reader.lazy)) return readers_.patience() * 2;
   const bool do_peers_deliver = now - progress_.last_from_peer() < tuning_.peers_active_for;
   if (reader.lazy && has_source)
     return readers_.patience() * (now - progress_.last() < tuning_.peers_active_for &&
@@ -140,7 +137,7 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
     readers_.restart_wait(now, id);
     return;
   }
-  // Without ranges a bypass is a second download, which starts behind the one that peers relay.
+  // Without ranges a bypass is a second download, which starts behind the one that peers pass on.
   if (upstream_.lacks_ranges() && progress_.received_bytes() > 0 &&
       now - progress_.last_from_peer() < readers_.patience())
     return;

@@ -71,16 +71,13 @@ bool SlowHolders::are_links_slow(std::uint64_t bytes) const {
   const StatusBoard& board = candidates_.board();
   double rate = 0;
   for (const NodeId& holder : candidates_.holders()) {
-    const bool is_slow = blob_.uses_offers()
-                             ? is_slower(board.of(holder), board.own())
-                             : board.order_by_rate(board.of(holder)) == WaveOrder::later;
-    if (!is_slow) return false;
+    if (!is_slower(board.of(holder), board.own())) return false;
     rate += static_cast<double>(board.of(holder).rate);
   }
-  // The holders must also send what the peers want. Only offers show that.
+  // The holders must also send what the peers want.
   const auto load = static_cast<double>(std::max(bytes, sources_.wanted_bytes()));
-  const Duration patience = (blob_.uses_offers() ? 1 : 2) * tuning_.assumed.latency;
-  const bool is_long = sources_.are_holders_slow() || load > rate * to_seconds(patience);
+  const bool is_long =
+      sources_.are_holders_slow() || load > rate * to_seconds(tuning_.assumed.latency);
   return is_long &&
          1.5 * rate <= std::min(static_cast<double>(board.own().rate), tuning_.origin_rate_max);
 }

@@ -10,8 +10,6 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                            const PeerCells& cells, const ChunkAssembler& assembler,
                            const TransferProgress& progress, const ArrivingChunks& arriving,
                            const BlameLedger& blame, const MidstateList& list,
-                           const MulticastChannel& multicast, const RelayTimer& timer,
-                           const FeederRelief& relief, const ZoneBorder& border,
                            const SwarmTuning::Sources& tuning)
     : candidates_(candidates),
       peers_(peers),
@@ -21,10 +19,6 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
       arriving_(arriving),
       blame_(blame),
       list_(list),
-      multicast_(multicast),
-      timer_(timer),
-      relief_(relief),
-      border_(border),
       tuning_(tuning) {}
 
 bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
@@ -40,8 +34,8 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
 
 bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
   if (is_expected_by_peers(chunk)) return true;
-  // Its attestation shows that the fetcher has sent all of it, and its stripes are still coming.
-  if (arriving_.is_flowing(now, chunk, tuning_.stripe_gap_max) &&
+  // Its attestation shows that the fetcher has sent all of it, and its pieces are still coming.
+  if (arriving_.is_flowing(now, chunk, tuning_.piece_gap_max) &&
       arriving_.pending_crec(chunk) != nullptr && arriving_.failures().empty())
     return true;
   // A peer that has just completed the blob is useless until its list is here.
@@ -52,20 +46,9 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
 }
 
 bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
-  if (!peer.has(chunk) || peer.is_spared || peer.unprovable.test(to_value(chunk)) ||
-      !list_.can_check(peer) || !arriving_.may_request(chunk))
-    return false;
-  if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
-  // What the peer has from a holder comes without an attestation, so it would reject the request.
-  if (!peer.all && !list_.has_links() && !candidates_.is_all_whole() && do_holders_serve(now))
-    return false;
-  if (relief_.spares(now, peer, chunk) || !border_.admits(now, peer, chunk)) return false;
-  // Other peers have the chunk, or will have it in a moment.
-  const bool has_other_source =
-      peers_.availability().count(chunk) > 1 ||
-      timer_.was_announced_within(now, chunk, tuning_.spare_multicaster_for);
-  if (multicast_.forbids_request(now, peer.node, chunk, has_other_source)) return false;
-  return !blame_.is_suspect(chunk, peer.node) && assembler_.find(peer.session, chunk) == nullptr;
+  return peer.has(chunk) && !peer.unprovable.test(to_value(chunk)) && list_.can_check(peer) &&
+         !blame_.is_set_aside(now, peer.node) && !blame_.is_suspect(chunk, peer.node) &&
+         assembler_.find(peer.session, chunk) == nullptr;
 }
 
 bool ChunkSources::have_holders_failed(TimePoint now) const {
@@ -75,11 +58,10 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
     return candidates_.is_excluded(now, node) || blame_.is_set_aside(now, node) ||
            (candidates_.find(node)->retry_at > now && peers_.find(node) == nullptr);
   });
-  // While stripes come, a holder that has no room for this node yet has not failed.
-  if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
+  // While pieces come, a holder that has no room for this node yet has not failed.
+  if (all_refuse && !arriving_.has_piece_within(now, tuning_.holder_timeout)) return true;
   if (is_link_full_ || now - progress_.last_from_peer() < tuning_.holder_timeout) return false;
-  const bool is_crowded = candidates_.is_following() ||
-                          candidates_.wanters_outnumber_holders(peers_.availability().complete());
+  const bool is_crowded = wanter_count() >= candidates_.holders().size();
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
   return !list_.is_awaited(now) && !does_holder_answer(now);

@@ -3,19 +3,15 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/offers/peer_cells.hpp"
 #include "transfer/peers/candidate_set.hpp"
-#include "transfer/peers/feeder_relief.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_timer.hpp"
 #include "transfer/swarm/arriving_chunks.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/midstate_list.hpp"
-#include "transfer/zones/zone_border.hpp"
 
 namespace waggle::transfer {
 
@@ -24,15 +20,13 @@ class ChunkSources {
   ChunkSources(const CandidateSet& candidates, const PeerSet& peers, const PeerCells& cells,
                const ChunkAssembler& assembler, const TransferProgress& progress,
                const ArrivingChunks& arriving, const BlameLedger& blame, const MidstateList& list,
-               const MulticastChannel& multicast, const RelayTimer& timer,
-               const FeederRelief& relief, const ZoneBorder& border,
                const SwarmTuning::Sources& tuning);
 
   /// Slow holders are still asked for chunks, but nothing waits for them.
   void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
   /// See Downlink::is_busy. A silence of the holders is then borne for longer.
   void set_link_busy(bool is_busy) { is_link_busy_ = is_busy; }
-  /// True for a follower or a slow node whose link is full. Its silent swarms wait for their turn.
+  /// True for a slow node whose link is full. Its silent swarms wait for their turn.
   void set_link_full(bool is_full) { is_link_full_ = is_full; }
   [[nodiscard]] bool is_link_full() const { return is_link_full_; }
   [[nodiscard]] bool are_holders_slow() const { return are_holders_slow_; }
@@ -56,6 +50,7 @@ class ChunkSources {
   [[nodiscard]] bool is_ceded(ChunkIndex chunk) const { return cells_.cedes(chunk); }
   /// The distinct bytes that peers have said they lack.
   [[nodiscard]] std::uint64_t wanted_bytes() const { return cells_.wanted().count() * cell_bytes; }
+  /// True if the peer has the chunk with a proof, and is not under suspicion.
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
   /// True if holders are known and all of them refuse, have stalled or are slow, so the origin may
   /// be asked.
@@ -70,13 +65,7 @@ class ChunkSources {
   }
   [[nodiscard]] const PartialWanters& partial_wanters() const { return candidates_.partial(); }
   /// See Leases::Blob::scope: fenced zones each fetch from the origin.
-  [[nodiscard]] std::uint64_t origin_scope() const { return candidates_.zones().origin_scope(); }
-  [[nodiscard]] bool is_named_by_faster(ChunkIndex chunk) const {
-    return candidates_.is_named_by_faster(chunk);
-  }
-  [[nodiscard]] bool is_node_slow() const { return candidates_.board().own().is_slow; }
-  [[nodiscard]] bool is_following() const { return candidates_.is_following(); }
-  [[nodiscard]] bool had_followers() const { return candidates_.had_followers(); }
+  [[nodiscard]] std::uint64_t origin_scope() const { return candidates_.origin_scope(); }
   [[nodiscard]] bool has_news() const { return candidates_.has_news(); }
   /// The other nodes that want the blob.
   [[nodiscard]] std::size_t wanter_count() const { return candidates_.wanter_count(); }
@@ -93,10 +82,6 @@ class ChunkSources {
   const ArrivingChunks& arriving_;
   const BlameLedger& blame_;
   const MidstateList& list_;
-  const MulticastChannel& multicast_;
-  const RelayTimer& timer_;
-  const FeederRelief& relief_;
-  const ZoneBorder& border_;
   const SwarmTuning::Sources& tuning_;
   bool are_holders_slow_ = false;
   bool is_link_busy_ = false, is_link_full_ = false;

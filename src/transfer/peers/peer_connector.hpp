@@ -1,14 +1,11 @@
-// Chooses which candidates become peers, opens the swarm on their sessions, and drops or replaces
-// peers.
+// Chooses which candidates become peers, opens the swarm on their sessions, and drops peers.
 #pragma once
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
-#include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -23,29 +20,24 @@ namespace waggle::transfer {
 class PeerConnector {
  public:
   PeerConnector(const LocalNode& node, const BlobState& blob, PendingWork& work,
-                CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
-                ChunkAssembler& assembler, MidstateList& list, BlockRequests& blocks,
-                OutputQueue& out);
+                CandidateSet& candidates, PeerSet& peers, ChunkAssembler& assembler,
+                MidstateList& list, OutputQueue& out);
 
   /// True, once, if something has changed and some candidates are not peers.
   [[nodiscard]] bool take_fill_due() {
     return work_.take_peers_wanted() && peers_.all().size() < candidates_.all().size();
   }
-  /// Connects to more candidates if there is room. See SeedingPolicy::spares_holders.
-  void fill(TimePoint now, bool spares_holders);
-  /// Tells the peers' records which of them are within reach. Due before any request.
-  void apply_reach(TimePoint now);
-  /// Drops peers that do not answer a dial or an OPEN, and periodically the slowest of a full set.
-  void replace_worst(TimePoint now);
+  /// Connects to more candidates if there is room.
+  void fill(TimePoint now);
+  /// Drops peers that do not answer a dial or an OPEN.
+  void drop_silent(TimePoint now);
   /// Answers an OPEN with this node's STATE and returns the peer, which is added if it is new.
   /// Returns nullptr if there is no room for it.
   const SwarmPeer* on_open(TimePoint now, SessionId session, const NodeId& node,
                            const OpenMessage& message);
   void session_opened(TimePoint now, SessionId session, const NodeId& node);
-  /// @param is_candidate  the node was one when the session ended
   /// @param needs_peers  the swarm goes on if the node has a second session
-  void session_closed(TimePoint now, SessionId session, const NodeId& node, bool is_candidate,
-                      bool needs_peers);
+  void session_closed(TimePoint now, SessionId session, const NodeId& node, bool needs_peers);
   void dial_failed(TimePoint now, const NodeId& node);
   /// The peer rejected the whole swarm.
   void rejected(TimePoint now, const NodeId& node, RejectReason reason);
@@ -54,18 +46,16 @@ class PeerConnector {
   /// A banned peer is asked for nothing, and another takes its place. Unless it is refused it is
   /// still served, because it would otherwise take one more copy from the origin.
   void banned(TimePoint now, const NodeId& node);
-  void member_gone(TimePoint now, const NodeId& node);
+  void member_gone(const NodeId& node);
   /// Drops the peer and does not connect to it for a while.
   void suspend(TimePoint now, const NodeId& node);
 
  private:
-  void connect_predecessors(TimePoint now);
-  void connect_far_holder(TimePoint now);
   [[nodiscard]] bool is_eligible(TimePoint now, const NodeId& node,
                                  const PeerCandidate& candidate) const;
   void connect(TimePoint now, const NodeId& node);
   void send_open(TimePoint now, const SwarmPeer& peer, SessionId session);
-  void drop(TimePoint now, const NodeId& node, bool send_close);
+  void drop(const NodeId& node, bool send_close);
   void stop_requesting(const SwarmPeer& peer);
   [[nodiscard]] const SwarmTuning::Peers& tuning() const { return node_.tuning().peers; }
 
@@ -74,13 +64,9 @@ class PeerConnector {
   PendingWork& work_;
   CandidateSet& candidates_;
   PeerSet& peers_;
-  FetchTable& fetches_;
   ChunkAssembler& assembler_;
   MidstateList& list_;
-  BlockRequests& blocks_;
   OutputQueue& out_;
-
-  TimePoint replace_at_;
 };
 
 }  // namespace waggle::transfer

@@ -36,6 +36,9 @@ void PeerSet::set_state(TimePoint now, const NodeId& node, std::optional<std::ui
   peer.have = have.chunks;
   peer.unprovable = {};  // it may have new proofs
   peer.banned = bans_.is_banned(now, node);
+  const Session* session = out_.sessions().find(peer.session);
+  peer.has_offers = session == nullptr || session->has_offers;
+  has_old_peers_ = has_old_peers_ || !peer.has_offers;
 }
 
 void PeerSet::mark_banned(const NodeId& node) {
@@ -55,7 +58,7 @@ void PeerSet::count(SwarmPeer& peer) {
   if (peer.all) {
     availability_.add_complete();
   } else {
-    availability_.add(peer.have, peer.is_outside());
+    availability_.add(peer.have);
   }
 }
 
@@ -65,26 +68,16 @@ void PeerSet::uncount(const NodeId& node) {
   if (peer.all) {
     availability_.remove_complete();
   } else {
-    availability_.remove(peer.have, peer.is_outside());
+    availability_.remove(peer.have);
   }
 }
 
 void PeerSet::set_in_reach(const NodeId& node, bool is_in_reach) {
   SwarmPeer& peer = peers_.at(node);
-  if (peer.is_in_reach != is_in_reach) change_standing(peer, is_in_reach, peer.order);
-}
-
-void PeerSet::set_role(const NodeId& node, WaveOrder order, bool is_spared) {
-  SwarmPeer& peer = peers_.at(node);
-  if (std::exchange(peer.is_spared, is_spared) && !is_spared) work_.wake_peer(node);
-  if (peer.order != order) change_standing(peer, peer.is_in_reach, order);
-}
-
-void PeerSet::change_standing(SwarmPeer& peer, bool is_in_reach, WaveOrder order) {
+  if (peer.is_in_reach == is_in_reach) return;
   const bool was_counted = peer.counted;
-  uncount(peer.node);
+  uncount(node);
   peer.is_in_reach = is_in_reach;
-  peer.order = order;
   if (was_counted) count(peer);
   work_.wake_all_peers();
 }
@@ -102,7 +95,7 @@ bool PeerSet::add_chunk(const NodeId& node, ChunkIndex chunk) {
   SwarmPeer& peer = peers_.at(node);
   if (!peer.have.set(to_value(chunk))) return false;
   peer.unprovable.reset(to_value(chunk));
-  if (peer.is_in_reach) availability_.add(chunk, peer.is_outside());
+  if (peer.is_in_reach) availability_.add(chunk);
   return true;
 }
 
@@ -113,7 +106,7 @@ void PeerSet::chunk_rejected(const NodeId& node, ChunkIndex chunk, RejectReason 
   if (peer.all || reason == RejectReason::no_proof) {
     peer.unprovable.set(to_value(chunk));
   } else if (peer.have.reset(to_value(chunk)) && peer.is_in_reach) {
-    availability_.remove(chunk, peer.is_outside());
+    availability_.remove(chunk);
   }
 }
 
@@ -144,12 +137,6 @@ void PeerSet::mark_busy(const NodeId& node, TimePoint until) {
   work_.wake_all_peers();
 }
 
-void PeerSet::mark_late(SessionId session, TimePoint until) {
-  for (auto& [node, peer] : peers_) {
-    if (peer.session == session) peer.late_until = until;
-  }
-}
-
 std::vector<SessionId> PeerSet::list_adopted() {
   std::vector<SessionId> waiting;
   for (auto& [node, peer] : peers_) {
@@ -163,8 +150,7 @@ void PeerSet::broadcast_state() {
   const StateMessage message{.tag = blob_.tag(), .size = blob_.size(), .have = blob_.have_map()};
   for (const auto& [node, peer] : peers_) {
     // Offers need both ends to know the size, which an unanswered OPEN may have lacked.
-    const bool is_opening = blob_.uses_offers() && peer.link != SwarmPeer::Link::dialing;
-    if (peer.link == SwarmPeer::Link::ready || is_opening) out_.send(peer.session, message);
+    if (peer.link != SwarmPeer::Link::dialing) out_.send(peer.session, message);
   }
 }
 
@@ -194,20 +180,9 @@ std::size_t PeerSet::ready_count() const {
                       [](const SwarmPeer& peer) { return peer.link == SwarmPeer::Link::ready; });
 }
 
-std::size_t PeerSet::partial_count() const {
-  return count_values(peers_, [](const SwarmPeer& peer) {
-    return peer.counted && peer.is_in_reach && !peer.all && !peer.is_outside();
-  });
-}
-
 bool PeerSet::any_has_chunks() const {
   return std::ranges::any_of(
       peers_, [](const auto& entry) { return entry.second.all || !entry.second.have.none(); });
-}
-
-bool PeerSet::are_seeders_scarce() const {
-  return availability_.complete() > 0 &&
-         partial_count() > tuning().partial_per_scarce_seeder * availability_.complete();
 }
 
 bool PeerSet::is_slow(const SwarmPeer& peer) const {
@@ -228,7 +203,7 @@ void PeerSet::check_invariants() const {
     if (peer.all) {
       recount.add_complete();
     } else {
-      recount.add(peer.have, peer.is_outside());
+      recount.add(peer.have);
     }
   }
   WAGGLE_ASSERT(peers_.size() - outgoing_count() <= limits::swarm_peers_in_max * breadth_);

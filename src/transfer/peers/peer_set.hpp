@@ -5,6 +5,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/links/status_board.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/pull/availability.hpp"
@@ -14,7 +15,6 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/peer_bans.hpp"
-#include "transfer/waves/status_board.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -42,7 +42,6 @@ struct SwarmPeer {
   bool counted = false;    ///< ready, not banned and of our size: its chunks count as available
   Bitfield unprovable;     ///< chunks for which it offers no proof that this node can check
   TimePoint busy_until{};  ///< from its BUSY message
-  TimePoint late_until{};  ///< it missed a repair's deadline: other peers are asked first
   RateMeter rate;
   TimePoint last_chunk{};                     ///< when its last chunk was complete
   std::optional<TimePoint> list_asked;        ///< when it was asked for the midstate list
@@ -52,11 +51,10 @@ struct SwarmPeer {
   std::uint32_t timeouts = 0;                 ///< in a row
   bool banned = false;                        ///< it is asked for nothing, but still served
 
-  bool is_in_reach = true;  ///< see ZonePlan::reaches; if not, its chunks are not available
-  WaveOrder order = WaveOrder::same;
-  bool is_spared = false;  ///< see SupplierChoice
+  bool is_in_reach = true;  ///< see CandidateSet::is_in_reach; if not, its chunks are not available
+  /// False for a ready peer of release 0.5.0 or earlier, with which whole chunks are requested.
+  bool has_offers = true;
 
-  [[nodiscard]] bool is_outside() const { return order != WaveOrder::same; }
   [[nodiscard]] bool speaks_on(SessionId id) const {
     return link != Link::dialing && session == id;
   }
@@ -70,12 +68,7 @@ class PeerSet {
  public:
   PeerSet(const LocalNode& node, const BlobState& blob, OutputQueue& out, PendingWork& work,
           const PeerBans& bans)
-      : node_(node),
-        blob_(blob),
-        out_(out),
-        work_(work),
-        bans_(bans),
-        breadth_(blob.uses_offers() ? tuning().offers_factor : 1) {}
+      : node_(node), blob_(blob), out_(out), work_(work), bans_(bans) {}
 
   /// Adds a peer in state `dialing`. @pre the node is not a peer
   const SwarmPeer& add(TimePoint now, const NodeId& node, bool outgoing, SessionId session = {});
@@ -92,7 +85,6 @@ class PeerSet {
   void count(const NodeId& node) { count(peers_.at(node)); }
   void uncount(const NodeId& node);
   void set_in_reach(const NodeId& node, bool is_in_reach);
-  void set_role(const NodeId& node, WaveOrder order, bool is_spared);
   /// Counts all peers anew for a blob that starts from nothing. A proof that was useless before may
   /// be acceptable in the new round.
   void recount();
@@ -115,7 +107,6 @@ class PeerSet {
   void halve_rate(const NodeId& node) { peers_.at(node).rate.halve(); }
   /// Wakes the other peers, which take over its requests.
   void mark_busy(const NodeId& node, TimePoint until);
-  void mark_late(SessionId session, TimePoint until);
 
   void list_requested(TimePoint now, const NodeId& node) { peers_.at(node).list_asked = now; }
   void allow_list_request(const NodeId& node) { peers_.at(node).list_asked.reset(); }
@@ -138,36 +129,26 @@ class PeerSet {
   [[nodiscard]] std::vector<SessionId> sessions() const;
   [[nodiscard]] std::size_t outgoing_count() const;
   [[nodiscard]] std::size_t ready_count() const;
-  /// Counted peers that do not have the complete blob.
-  [[nodiscard]] std::size_t partial_count() const;
   [[nodiscard]] bool has_room_for_incoming() const {
     return peers_.size() - outgoing_count() < limits::swarm_peers_in_max * breadth_;
   }
   [[nodiscard]] std::size_t outgoing_max() const { return limits::swarm_peers_out * breadth_; }
-  /// See SwarmTuning::Peers::slices_factor.
-  void widen() {
-    breadth_ = blob_.uses_offers() ? 2 * tuning().offers_factor : tuning().slices_factor;
-  }
+  /// Doubles both limits, as among readers of slices, where few nodes have any one chunk.
+  void widen() { breadth_ = 2; }
   /// Nodes choose their peers among the earlier ones, so few have chosen the last. Those would get
   /// too few offers.
   void widen_if_few() {
     if (peers_.size() < 2 * outgoing_max()) widen();
   }
+  /// True once a peer has lacked offers.
+  [[nodiscard]] bool has_old_peers() const { return has_old_peers_; }
   [[nodiscard]] bool any_has_chunks() const;
-  /// Unlike SwarmPeer::has, this heeds a ban that the swarm has not applied yet.
-  [[nodiscard]] bool can_supply(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
-    return peer.has(chunk) && !bans_.is_banned(now, peer.node);
-  }
-  /// True with few complete peers and many partial ones: the few should send each chunk once.
-  [[nodiscard]] bool are_seeders_scarce() const;
   /// True if the peer's measured rate is far below the median of all peers.
   [[nodiscard]] bool is_slow(const SwarmPeer& peer) const;
   void check_invariants() const;
 
  private:
   void count(SwarmPeer& peer);
-  /// Both decide whether its chunks count as available.
-  void change_standing(SwarmPeer& peer, bool is_in_reach, WaveOrder order);
   SwarmPeer* record_response(SessionId session, const NodeId& node);
   [[nodiscard]] const SwarmTuning::Peers& tuning() const { return node_.tuning().peers; }
 
@@ -179,7 +160,8 @@ class PeerSet {
 
   std::map<NodeId, SwarmPeer> peers_;
   Availability availability_;
-  std::size_t breadth_;
+  std::size_t breadth_ = 1;
+  bool has_old_peers_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -7,19 +7,13 @@
 namespace waggle::transfer {
 
 PeerTracker::PeerTracker(const BlobState& blob, PendingWork& work, CandidateSet& candidates,
-                         PeerSet& peers, FetchTable& fetches, ChunkAssembler& assembler,
-                         TransferProgress& progress, const RelayTable& relays, RelayTimer& timer,
-                         HaveBatcher& haves)
+                         PeerSet& peers, ChunkAssembler& assembler, TransferProgress& progress)
     : blob_(blob),
       work_(work),
       candidates_(candidates),
       peers_(peers),
-      fetches_(fetches),
       assembler_(assembler),
-      progress_(progress),
-      relays_(relays),
-      timer_(timer),
-      haves_(haves) {}
+      progress_(progress) {}
 
 const SwarmPeer* PeerTracker::on_state(TimePoint now, SessionId session, const NodeId& node,
                                        const StateMessage& message) {
@@ -33,45 +27,21 @@ const SwarmPeer* PeerTracker::on_state(TimePoint now, SessionId session, const N
   return peer;
 }
 
-void PeerTracker::count(TimePoint now, const SwarmPeer& peer) {
+void PeerTracker::count(const SwarmPeer& peer) {
   peers_.set_in_reach(peer.node, candidates_.is_in_reach(peer.node));
   peers_.count(peer.node);
-  if (peer.counted && peer.is_in_reach && !peer.is_outside()) timer_.peer_counted(now, peer);
   work_.wake_peer(peer.node);
   work_.claims_changed();
 }
 
-void PeerTracker::on_have(TimePoint now, SessionId session, const NodeId& node,
+void PeerTracker::on_have(SessionId session, const NodeId& node,
                           std::span<const ChunkIndex> chunks) {
   const SwarmPeer* peer = peers_.on_session(session, node);
   if (peer == nullptr || !peer->counted || peer->all) return;
   for (const ChunkIndex chunk : chunks) {
-    if (!blob_.contains(chunk)) continue;
-    const RelayedChunk* arriving = find_in(relays_.arriving(), chunk);
-    if (arriving != nullptr ? arriving->is_gathered : !blob_.has(chunk)) work_.wake_peer(node);
-    // A chunk that other peers had before this node joined is not on its way here.
-    const bool is_fresh = !peers_.availability().is_spreading(chunk) || arriving != nullptr;
-    if (!peers_.add_chunk(node, chunk) || !peer->is_in_reach || peer->is_outside()) continue;
-    if (!candidates_.partial().contains(node)) fetches_.window().arrived(now, node, chunk);
-    const bool is_for_this_node = !candidates_.has_holders() || candidates_.is_in_own_group(node);
-    if (is_fresh && is_for_this_node && !blob_.has(chunk)) timer_.chunk_announced(now, chunk);
+    if (blob_.contains(chunk) && peers_.add_chunk(node, chunk) && !blob_.has(chunk))
+      work_.wake_peer(node);
   }
-  haves_.broadcast_due(now);
-}
-
-void PeerTracker::mark_laggards() {
-  if (!candidates_.partial().has_slice_readers() || !blob_.size()) return;
-  std::size_t fetched = 0;
-  for (std::uint32_t i = 0; i < blob_.layout().chunk_count(); ++i) {
-    if (blob_.have().test(i) || peers_.availability().is_spreading(ChunkIndex{i})) ++fetched;
-  }
-  for (const auto& [node, peer] : peers_.all())
-    candidates_.set_behind(
-        node, !candidates_.partial().contains(node) && peer.have.count() < fetched / 4);
-}
-
-void PeerTracker::assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk) {
-  if (const SwarmPeer* peer = peers_.find(node)) on_have(now, peer->session, node, {&chunk, 1});
 }
 
 void PeerTracker::replace_state(TimePoint now, const SwarmPeer& peer,

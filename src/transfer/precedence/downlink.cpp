@@ -15,9 +15,4 @@ bool Downlink::is_busy(TimePoint now, const content::OriginPace& origin) const {
   return peers_.at(now) * holders_.factor >= std::min(rate, holders_.origin_rate_max);
 }
 
-bool Downlink::is_shared(TimePoint now, const RecentRate& own) const {
-  constexpr double trickle_rate = 512 * limits::KiB;
-  return peers_.at(now) - own.at(now) > std::max(trickle_rate, own.at(now) / 2);
-}
-
 }  // namespace waggle::transfer

@@ -1,10 +1,10 @@
 // What all swarms of a node receive, and whether its prefetches should pause for its clients.
-// Reasons: docs/design/relay.md.
+// Reasons: docs/design/scheduler.md.
 #pragma once
 
 #include "content/origin_pace.hpp"
+#include "transfer/links/recent_rate.hpp"
 #include "transfer/precedence/pause_trial.hpp"
-#include "transfer/precedence/recent_rate.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
 namespace waggle::transfer {
@@ -18,10 +18,7 @@ class Downlink {
   void received(TimePoint now, std::uint64_t bytes, bool is_from_peer, bool is_prefetch);
   /// True while the peers together are not slow beside one connection to that origin.
   [[nodiscard]] bool is_busy(TimePoint now, const content::OriginPace& origin) const;
-  /// True if a good part of what peers send is for other swarms than the one with this flow.
-  [[nodiscard]] bool is_shared(TimePoint now, const RecentRate& own) const;
 
-  [[nodiscard]] double prefetch_rate(TimePoint now) const { return prefetch_.at(now); }
   void reader_waits(TimePoint now) { trial_.reader_waits(now); }
   /// See PauseTrial::update.
   bool update_pause(TimePoint now) {

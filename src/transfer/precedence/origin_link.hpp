@@ -1,12 +1,12 @@
 // The way to the origins, which the nodes of a cluster may share. It pauses this node's prefetches
-// for the clients of any node. Reasons: docs/design/relay.md.
+// for the clients of any node. Reasons: docs/design/scheduler.md.
 #pragma once
 
+#include "transfer/links/recent_rate.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/precedence/miss_trial.hpp"
 #include "transfer/precedence/pause_trial.hpp"
 #include "transfer/precedence/precedence_message.hpp"
-#include "transfer/precedence/recent_rate.hpp"
 #include "transfer/swarm/local_node.hpp"
 
 #include <map>

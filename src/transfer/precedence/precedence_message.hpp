@@ -13,7 +13,7 @@ struct PrecedenceMessage {
   enum class Kind : std::uint8_t {
     yield = 20,  ///< the sender's link is wanted for other content
     need = 21,   ///< the answer, to all wanters, of a node whose client waits for this blob
-    wait = 22,   ///< a client waits for what the sender requests from the receiver
+    wait = 22,   ///< only release 0.5.0 sends it; ignored
   };
   Kind kind = Kind::yield;
   SwarmTag tag;

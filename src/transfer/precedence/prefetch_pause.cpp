@@ -1,4 +1,4 @@
-// The relay pushes, so a receiver can free its link only by asking those who fetch.
+// A paused node needs nothing of its peers. If it fetches, they pause too, or they would take over.
 #include "transfer/precedence/prefetch_pause.hpp"
 
 #include <algorithm>
@@ -11,11 +11,10 @@ void PrefetchPause::tick(TimePoint now, bool is_fetching) {
     origin_link_.downloads_whole(now, blob_.key().digest);
   if (readers_.are_all_prefetch()) {
     if (is_fetching) origin_link_.prefetches(now);
-    if (!downlink_.update_pause(now) && !uplink_.is_pausing(now) &&
-        !origin_link_.pauses(now, is_fetching))
-      return;
+    if (!downlink_.update_pause(now) && !origin_link_.pauses(now, is_fetching)) return;
     paused_until_ = now + tuning_.notice_time;
-    return tell_wanters(PrecedenceMessage::Kind::yield);
+    if (is_fetching) tell_wanters(PrecedenceMessage::Kind::yield);
+    return;
   }
   if (now < paused_until_) tell_wanters(PrecedenceMessage::Kind::need);
   if (!blob_.is_file_open() || readers_.missing_bytes() < tuning_.reader_bytes_min) return;
@@ -24,11 +23,6 @@ void PrefetchPause::tick(TimePoint now, bool is_fetching) {
   if (left > Duration() && left < 2 * tuning_.notice_time) return;
   downlink_.reader_waits(now);
   if (is_fetching) origin_link_.reader_waits(now);
-  for (const auto& [node, peer] : peers_.all()) {
-    if (peer.all && downloads_.active_of(peer.session) > 0)
-      out_.emit(
-          SendClaim{node, PrecedenceMessage{PrecedenceMessage::Kind::wait, blob_.tag()}.encode()});
-  }
 }
 
 void PrefetchPause::handle(TimePoint now, PrecedenceMessage::Kind kind) {

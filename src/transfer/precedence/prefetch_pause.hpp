@@ -2,10 +2,8 @@
 #pragma once
 
 #include "transfer/peers/candidate_set.hpp"
-#include "transfer/peers/peer_set.hpp"
 #include "transfer/precedence/origin_link.hpp"
 #include "transfer/precedence/precedence_message.hpp"
-#include "transfer/precedence/uplink.hpp"
 #include "transfer/pull/downloads.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
@@ -16,17 +14,13 @@ class PrefetchPause {
  public:
   /// All must outlive the object.
   PrefetchPause(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                const PeerSet& peers, const Downloads& downloads, const TransferProgress& progress,
-                Downlink& downlink, const Uplink& uplink, OriginLink& origin_link, OutputQueue& out,
-                const PrecedenceTuning& tuning)
+                const TransferProgress& progress, Downlink& downlink, OriginLink& origin_link,
+                OutputQueue& out, const PrecedenceTuning& tuning)
       : blob_(blob),
         readers_(readers),
         candidates_(candidates),
-        peers_(peers),
-        downloads_(downloads),
         progress_(progress),
         downlink_(downlink),
-        uplink_(uplink),
         origin_link_(origin_link),
         out_(out),
         tuning_(tuning) {}
@@ -45,11 +39,8 @@ class PrefetchPause {
   const BlobState& blob_;
   const ReaderSet& readers_;
   const CandidateSet& candidates_;
-  const PeerSet& peers_;
-  const Downloads& downloads_;
   const TransferProgress& progress_;
   Downlink& downlink_;
-  const Uplink& uplink_;
   OriginLink& origin_link_;
   OutputQueue& out_;
   const PrecedenceTuning& tuning_;

@@ -5,20 +5,19 @@
 
 namespace waggle::transfer {
 
-void Availability::remove(ChunkIndex chunk, bool is_outside) {
-  std::uint16_t& count = (is_outside ? outside_ : counts_)[to_value(chunk)];
+void Availability::remove(ChunkIndex chunk) {
+  std::uint16_t& count = counts_[to_value(chunk)];
   WAGGLE_ASSERT(count > 0);
   --count;
 }
 
-void Availability::add(const Bitfield& have, bool is_outside) {
-  for (auto i = have.find(true); i; i = have.find(true, *i + 1))
-    ++(is_outside ? outside_ : counts_)[*i];
+void Availability::add(const Bitfield& have) {
+  for (auto i = have.find(true); i; i = have.find(true, *i + 1)) ++counts_[*i];
 }
 
-void Availability::remove(const Bitfield& have, bool is_outside) {
+void Availability::remove(const Bitfield& have) {
   for (auto i = have.find(true); i; i = have.find(true, *i + 1)) {
-    remove(ChunkIndex{static_cast<std::uint32_t>(*i)}, is_outside);
+    remove(ChunkIndex{static_cast<std::uint32_t>(*i)});
   }
 }
 

@@ -14,31 +14,25 @@ namespace waggle::transfer {
 class Availability {
  public:
   Availability() = default;
-  explicit Availability(std::uint32_t chunk_count)
-      : counts_(chunk_count, 0), outside_(chunk_count, 0) {}
+  explicit Availability(std::uint32_t chunk_count) : counts_(chunk_count, 0) {}
 
-  /// @param is_outside  the peer is in another wave
-  void add(ChunkIndex chunk, bool is_outside = false) {
-    ++(is_outside ? outside_ : counts_)[to_value(chunk)];
-  }
-  void remove(ChunkIndex chunk, bool is_outside = false);
+  void add(ChunkIndex chunk) { ++counts_[to_value(chunk)]; }
+  void remove(ChunkIndex chunk);
   /// A partial peer with all it has. O(chunks).
-  void add(const Bitfield& have, bool is_outside = false);
-  void remove(const Bitfield& have, bool is_outside = false);
+  void add(const Bitfield& have);
+  void remove(const Bitfield& have);
   void add_complete() { ++complete_; }
   void remove_complete();
 
   /// Peers that have the chunk.
   [[nodiscard]] std::uint32_t count(ChunkIndex chunk) const {
-    return counts_[to_value(chunk)] + outside_[to_value(chunk)] + complete_;
+    return counts_[to_value(chunk)] + complete_;
   }
   [[nodiscard]] std::uint32_t complete() const { return complete_; }
-  /// Some peer of this wave has the chunk and not the whole blob.
-  [[nodiscard]] bool is_spreading(ChunkIndex chunk) const { return counts_[to_value(chunk)] > 0; }
   bool operator==(const Availability&) const = default;
 
  private:
-  std::vector<std::uint16_t> counts_, outside_;
+  std::vector<std::uint16_t> counts_;
   std::uint32_t complete_ = 0;
 };
 

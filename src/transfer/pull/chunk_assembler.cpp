@@ -14,14 +14,14 @@ Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& n
                                 ChunkIndex chunk, TimePoint deadline) {
   const auto size = static_cast<std::uint32_t>(blob_.layout().chunk_size(chunk));
   downloads_.start(source, node, chunk, size, now, deadline);
-  if (!unassigned_.reset(to_value(chunk)) && source != relay_source) ++out_.stats().hedges_peer;
+  if (!unassigned_.reset(to_value(chunk)) && source != piece_source) ++out_.stats().hedges_peer;
   return *downloads_.find(source, chunk);
 }
 
 std::optional<Download> ChunkAssembler::take_submitted(SessionId source, ChunkIndex chunk) {
   const Download* found = downloads_.find(source, chunk);
-  // The driver keeps a relay buffer until it is told to drop it.
-  if (found == nullptr && source == relay_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
+  // The driver keeps a buffer of pieces until it is told to drop it.
+  if (found == nullptr && source == piece_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
   if (found == nullptr || !found->submitted) return std::nullopt;
   return downloads_.remove(source, chunk);
 }
@@ -52,7 +52,7 @@ void ChunkAssembler::cancel_all_sources(ChunkIndex chunk) {
 
 void ChunkAssembler::cancel_pulls(ChunkIndex chunk) {
   for (const SessionId source : downloads_.sources_of(chunk)) {
-    if (source != relay_source && find(source, chunk)->state != Download::State::verifying)
+    if (source != piece_source && find(source, chunk)->state != Download::State::verifying)
       cancel(source, chunk);
   }
 }
@@ -103,7 +103,7 @@ void ChunkAssembler::refresh(std::uint32_t first, std::uint32_t end) {
 
 bool ChunkAssembler::is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const {
   const auto sources = downloads_.sources_of(chunk);
-  if (sources.size() != 1 || sources.front() == relay_source) return false;
+  if (sources.size() != 1 || sources.front() == piece_source) return false;
   const Download& download = *find(sources.front(), chunk);
   return now - download.started >= patience &&
          2 * download.received.count() < download.received.size();
@@ -114,7 +114,7 @@ void ChunkAssembler::check_invariants() const {
   for (std::uint32_t i = 0; i < blob_.have().size(); ++i) {
     const ChunkIndex chunk{i};
     WAGGLE_ASSERT(unassigned_.test(i) != has_source(chunk));
-    WAGGLE_ASSERT(downloads_.active_sources_of(chunk) <= 3);  // two peers, and the relay
+    WAGGLE_ASSERT(downloads_.active_sources_of(chunk) <= 3);  // two peers, and the pieces
     if (blob_.has(chunk)) WAGGLE_ASSERT(downloads_.sources_of(chunk).empty());
   }
 }

@@ -23,7 +23,7 @@ class ChunkAssembler {
   ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
                  OutputQueue& out, Tally& buffered_bytes);
 
-  /// Starts a download of the chunk from a session or from relay_source, and marks it as assigned.
+  /// Starts a download of the chunk from a session or from piece_source, and marks it as assigned.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
                   TimePoint deadline);
   /// Removes a download whose buffer the driver has taken, so no DropBuffer follows. Empty if it
@@ -36,7 +36,7 @@ class ChunkAssembler {
   /// Like drop(), and sends CANCEL if blocks are outstanding. @pre the download exists
   void cancel(SessionId source, ChunkIndex chunk);
   void cancel_all_sources(ChunkIndex chunk);
-  /// The same, except for the relay and for downloads that are complete.
+  /// The same, except for pieces and for downloads that are complete.
   void cancel_pulls(ChunkIndex chunk);
   /// Drops the session's downloads for which `matches(chunk, download)` is true. Keeps the chunks
   /// that the driver is already hashing, because all their bytes are here.
@@ -84,10 +84,10 @@ class ChunkAssembler {
   [[nodiscard]] bool is_unassigned(ChunkIndex chunk) const {
     return unassigned_.test(to_value(chunk));
   }
-  /// True if the chunk is missing, and neither a fetch nor the relay brings it.
+  /// True if the chunk is missing, and neither a fetch nor pieces bring it.
   [[nodiscard]] bool is_pulled_only(ChunkIndex chunk) const {
     return !blob_.has(chunk) && !fetches_.covers(to_value(chunk)) &&
-           find(relay_source, chunk) == nullptr;
+           find(piece_source, chunk) == nullptr;
   }
   /// Bytes of the chunk buffers of all swarms of this node.
   [[nodiscard]] std::uint64_t node_buffered_bytes() const { return downloads_.node_bytes(); }

@@ -41,26 +41,6 @@ PlaybackWindow PlaybackWindow::at(const BlobLayout& layout, std::uint64_t offset
           .end = std::min(count, first + std::max(tuning.window_chunks_min, wide))};
 }
 
-std::optional<ChunkIndex> ChunkPicker::pick_scarce(const Bitfield& open, const Allowed& allowed,
-                                                   const Availability& availability,
-                                                   std::size_t askers, Prng& prng) const {
-  const Allowed only_here = [&](ChunkIndex chunk) {
-    return availability.count(chunk) == availability.complete() && allowed(chunk);
-  };
-  for (const PlaybackWindow& window : windows_) {
-    if (prng.chance(tuning_->urgent_askers / static_cast<double>(askers + 1))) {
-      if (auto chunk = rarest(open, window.first, window.urgent, only_here, availability, prng)) {
-        return chunk;
-      }
-    }
-    if (!prng.chance(tuning_->window_share)) continue;
-    if (auto chunk = rarest(open, window.first, window.end, only_here, availability, prng)) {
-      return chunk;
-    }
-  }
-  return rarest(open, 0, open.size(), only_here, availability, prng);
-}
-
 std::optional<ChunkIndex> ChunkPicker::pick(const Bitfield& open, const Allowed& allowed,
                                             const Availability& availability, Prng& prng) const {
   for (const PlaybackWindow& window : windows_) {

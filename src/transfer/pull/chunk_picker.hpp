@@ -32,21 +32,10 @@ struct PlaybackWindow {
 /// @source Cohen 2003, "rarest first" and "endgame mode"
 class ChunkPicker {
  public:
-  ChunkPicker() = default;
-  explicit ChunkPicker(const SwarmTuning::Picker& tuning) : tuning_(&tuning) {}
-
   using Allowed = std::function<bool(ChunkIndex)>;
 
   void set_windows(std::vector<PlaybackWindow> windows) { windows_ = std::move(windows); }
   [[nodiscard]] std::span<const PlaybackWindow> windows() const { return windows_; }
-
-  /// Like pick(), for one of few complete peers that many ask: only what no partial peer has.
-  /// Urgent chunks are asked by about one of the `askers`, the window by chance: who asks the same
-  /// in the same order never has anything to give.
-  /// @param askers  partial peers known, this node not counted
-  [[nodiscard]] std::optional<ChunkIndex> pick_scarce(const Bitfield& open, const Allowed& allowed,
-                                                      const Availability& availability,
-                                                      std::size_t askers, Prng& prng) const;
 
   /// The next chunk out of `open` (lacking, nobody asked) that `allowed` admits for this peer:
   /// urgent chunks in order,
@@ -56,7 +45,6 @@ class ChunkPicker {
                                                const Availability& availability, Prng& prng) const;
 
  private:
-  const SwarmTuning::Picker* tuning_ = &default_swarm_tuning.picker;
   std::vector<PlaybackWindow> windows_;
 };
 

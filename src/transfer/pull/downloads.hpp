@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <vector>
 
 namespace waggle::transfer {
@@ -35,7 +36,7 @@ struct Download {
       false;  ///< verifying, and the driver was asked (else the proof is still awaited)
   NodeId node;
   std::uint32_t size = 0;
-  std::uint32_t unit = block_bytes;  ///< requested or relayed together; here that is a block
+  std::uint32_t unit = block_bytes;  ///< of requests, or a cell; called a block here
   Bitfield received;                 ///< per block
   std::uint32_t next_block = 0;      ///< first block not asked yet
   Tally::Share slots;                ///< of its session: one for each block that is awaited
@@ -102,6 +103,11 @@ class Downloads {
   [[nodiscard]] std::uint64_t node_bytes() const { return memory_.count(); }
   [[nodiscard]] bool empty() const { return downloads_.empty(); }
   [[nodiscard]] const std::map<Key, Download>& all() const { return downloads_; }
+  /// All but those from piece_source.
+  [[nodiscard]] auto requested() const {
+    return std::ranges::subrange(downloads_.upper_bound({piece_source, ChunkIndex{UINT32_MAX}}),
+                                 downloads_.end());
+  }
   void check_invariants() const;
 
  private:

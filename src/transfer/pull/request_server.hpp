@@ -3,11 +3,8 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
-#include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -20,10 +17,9 @@ namespace waggle::transfer {
 
 class RequestServer {
  public:
-  RequestServer(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
-                PeerSet& peers, const FetchTable& fetches, const RelayTable& relays,
+  RequestServer(const LocalNode& node, const BlobState& blob, PeerSet& peers,
                 const MidstateList& list, const BlobProver& prover, ChunkVerifier& verifier,
-                const PeerBans& bans, OutputQueue& out);
+                OutputQueue& out);
 
   void on_request(TimePoint now, SessionId session, const NodeId& node,
                   const RequestMessage& message);
@@ -31,19 +27,12 @@ class RequestServer {
   void on_get_midstates(SessionId session, const NodeId& node);
 
  private:
-  [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk, const NodeId& asker) const;
-  [[nodiscard]] const SwarmTuning::Serving& tuning() const { return node_.tuning().serving; }
-
   const LocalNode& node_;
   const BlobState& blob_;
-  const CandidateSet& candidates_;
   PeerSet& peers_;
-  const FetchTable& fetches_;
-  const RelayTable& relays_;
   const MidstateList& list_;
   const BlobProver& prover_;
   ChunkVerifier& verifier_;
-  const PeerBans& bans_;
   OutputQueue& out_;
 };
 

@@ -1,8 +1,8 @@
 // ResponseHandler: handles what peers answer to this node's requests.
 #include "transfer/pull/response_handler.hpp"
 
+#include "transfer/chunk.hpp"
 #include "transfer/pull/downloads.hpp"
-#include "transfer/relay/relay.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -11,31 +11,25 @@ namespace waggle::transfer {
 
 ResponseHandler::ResponseHandler(const LocalNode& node, const BlobState& blob, PeerSet& peers,
                                  ChunkAssembler& assembler, TransferProgress& progress,
-                                 RelayTable& relays, MidstateList& list, ChunkVerifier& verifier,
-                                 BlockRequests& blocks, PeerConnector& connector)
+                                 MidstateList& list, ChunkVerifier& verifier,
+                                 PeerConnector& connector)
     : node_(node),
       blob_(blob),
       peers_(peers),
       assembler_(assembler),
       progress_(progress),
-      relays_(relays),
       list_(list),
       verifier_(verifier),
-      blocks_(blocks),
       connector_(connector) {}
 
 void ResponseHandler::on_crec(TimePoint now, SessionId session, const NodeId& node,
                               const CrecMessage& message) {
   const ChunkIndex chunk = message.chunk;
-  RelayedChunk* relayed = relays_.find_arriving(chunk);
-  const bool is_repair = assembler_.find(session, chunk) == nullptr && relayed != nullptr &&
-                         relayed->asked.contains(session);
-  const SessionId source = is_repair ? relay_source : session;
-  Download* download = assembler_.find(source, chunk);
+  Download* download = assembler_.find(session, chunk);
   if (download == nullptr || download->submitted || download->crec) return;
-  if (verifier_.offer_crec(now, node, source, message)) return;
+  if (verifier_.offer_crec(now, node, session, message)) return;
   peers_.mark_unprovable(session, node, chunk);
-  return is_repair ? relayed->repair.reset() : assembler_.drop(session, chunk);
+  assembler_.drop(session, chunk);
 }
 
 void ResponseHandler::on_vouch(SessionId session, const VouchMessage& message) {
@@ -53,18 +47,12 @@ void ResponseHandler::on_reject(TimePoint now, SessionId session, const NodeId& 
   peers_.chunk_rejected(node, chunk, message.reason);
   if (peer->counted && message.reason == RejectReason::no_proof) list_.request(now, *peer);
   assembler_.drop(session, chunk);
-  blocks_.forget(session, chunk);
-  RelayedChunk* relayed = relays_.find_arriving(chunk);
-  if (relayed != nullptr && relayed->repair && relayed->repair->session == session)
-    relayed->repair.reset();
 }
 
 void ResponseHandler::on_busy(TimePoint now, SessionId session, const NodeId& node,
                               const BusyMessage& message) {
   if (peers_.on_session(session, node) == nullptr) return;
   peers_.mark_busy(node, now + std::chrono::milliseconds(message.retry_ms));
-  blocks_.forget(session);
-  relays_.end_repairs(session);
   // The peer may have accepted some requests, whose blocks would keep its queue full for nothing.
   for (const ChunkIndex chunk : assembler_.downloads().chunks_of(session)) {
     if (assembler_.find(session, chunk)->state != Download::State::verifying)
@@ -73,7 +61,6 @@ void ResponseHandler::on_busy(TimePoint now, SessionId session, const NodeId& no
 }
 
 void ResponseHandler::expire(TimePoint now) {
-  for (const NodeId& node : blocks_.expire(now)) connector_.suspend(now, node);
   for (const auto& [session, chunk] : assembler_.downloads().overdue(now)) {
     Download* download = assembler_.find(session, chunk);
     if (download == nullptr) continue;  // its peer was dropped in this loop

@@ -6,9 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
-#include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -23,9 +21,8 @@ namespace waggle::transfer {
 class ResponseHandler {
  public:
   ResponseHandler(const LocalNode& node, const BlobState& blob, PeerSet& peers,
-                  ChunkAssembler& assembler, TransferProgress& progress, RelayTable& relays,
-                  MidstateList& list, ChunkVerifier& verifier, BlockRequests& blocks,
-                  PeerConnector& connector);
+                  ChunkAssembler& assembler, TransferProgress& progress, MidstateList& list,
+                  ChunkVerifier& verifier, PeerConnector& connector);
 
   /// A block of a chunk that was requested whole. Returns where its bytes belong, if anywhere.
   [[nodiscard]] std::optional<BlockBuffer> on_block(TimePoint now, SessionId session,
@@ -49,10 +46,8 @@ class ResponseHandler {
   PeerSet& peers_;
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
-  RelayTable& relays_;
   MidstateList& list_;
   ChunkVerifier& verifier_;
-  BlockRequests& blocks_;
   PeerConnector& connector_;
 };
 

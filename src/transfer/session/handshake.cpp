@@ -250,6 +250,7 @@ SessionSecrets Handshake::finish() const {
   secrets.version = version_;
   secrets.capabilities = peer_capabilities_;
   secrets.psk = psk_;
+  secrets.has_offers = (config_.capabilities & peer_capabilities_ & capability::offers) != 0;
   secrets.is_wide = (config_.capabilities & peer_capabilities_ & capability::wide) != 0;
   const auto connections = [](std::uint32_t bits) {
     return std::max<std::size_t>(1, (bits >> capability::connections_shift) & 0xffU);

@@ -27,9 +27,10 @@ namespace capability {
 inline constexpr std::uint32_t aes_gcm =
     1U << 0U;  ///< AES in hardware: prefers AES-256-GCM for payload
 inline constexpr std::uint32_t aegis = 1U << 1U;  ///< and AEGIS-128L before that
-/// Frames that span records, requests and stripes of that size, and further connections.
+/// Frames that span records, requests and pieces of that size, and further connections.
 inline constexpr std::uint32_t wide = 1U << 2U;
-inline constexpr std::uint32_t joins = 1U << 3U;  ///< a SessionToken follows the bits
+inline constexpr std::uint32_t joins = 1U << 3U;   ///< a SessionToken follows the bits
+inline constexpr std::uint32_t offers = 1U << 4U;  ///< NEED, OFFER, TAKE and WITHDRAW
 /// From this bit on, one byte: the most connections of one session.
 inline constexpr unsigned connections_shift = 8;
 }  // namespace capability
@@ -63,8 +64,9 @@ struct SessionSecrets {
   NodeId peer;
   std::uint8_t version = 0;        ///< the highest that both speak
   std::uint32_t capabilities = 0;  ///< the peer's
-  SecretKey psk;         ///< of the key both used, to close the session when that key retires
-  bool is_wide = false;  ///< both have capability::wide
+  SecretKey psk;            ///< of the key both used, to close the session when that key retires
+  bool is_wide = false;     ///< both have capability::wide
+  bool has_offers = false;  ///< both have capability::offers
   std::size_t connections_max = 1;  ///< that both allow
   SessionToken token{};
   std::optional<SessionToken> joins;  ///< set: this is a further connection of that session

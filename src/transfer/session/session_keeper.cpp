@@ -67,7 +67,7 @@ std::optional<SessionId> SessionKeeper::pick_eviction(TimePoint now,
   std::optional<SessionId> oldest;
   TimePoint oldest_use = now - tuning_.evict_idle_min;
   for (const auto& [id, session] : sessions_.all()) {
-    const bool is_busy = session.relay_unsent > 0 || session.is_served() || in_use.contains(id);
+    const bool is_busy = session.is_served() || in_use.contains(id);
     if (is_busy || session.last_used >= oldest_use) continue;
     oldest = id;
     oldest_use = session.last_used;

@@ -40,6 +40,7 @@ enum class Kind : std::uint8_t {
   offer = 21,
   take = 22,
   withdraw = 23,
+  cast = 24,
 };
 
 constexpr MsgLimits message_limits = {.depth = 3,
@@ -102,16 +103,8 @@ class Encoder {
     return begin(3, Kind::busy, m.tag).uint(m.retry_ms).take();
   }
   Bytes operator()(const CrecMessage& m) {
-    begin(9, Kind::crec, m.tag).uint(to_value(m.chunk)).uint(m.size);
-    if (m.next) {
-      out_.bin(joined(m.blocks));
-    } else {
-      out_.bin(m.hash);
-    }
-    out_.bin(m.signer.bytes).bin(m.signature.bytes).bin(link_to_wire(m.link));
-    if (!m.next) return out_.nil().take();
-    put_hops(*m.next);
-    return out_.take();
+    begin(9, Kind::crec, m.tag).uint(to_value(m.chunk)).uint(m.size).bin(m.hash);
+    return out_.bin(m.signer.bytes).bin(m.signature.bytes).bin(link_to_wire(m.link)).nil().take();
   }
   Bytes operator()(const GetMidstatesMessage& m) {
     return begin(2, Kind::get_midstates, m.tag).take();
@@ -123,27 +116,6 @@ class Encoder {
   Bytes operator()(const CloseMessage& m) { return begin(2, Kind::close, m.tag).take(); }
   Bytes operator()(const VouchMessage& m) {
     return begin(4, Kind::vouch, m.tag).uint(to_value(m.chunk)).bin(m.list).take();
-  }
-  Bytes operator()(const RelayVouchMessage& m) {
-    return begin(6, Kind::relay_vouch, m.tag)
-        .uint(to_value(m.chunk))
-        .uint(m.serial)
-        .uint(m.stripes)
-        .uint(m.hash)
-        .take();
-  }
-  Bytes operator()(const RelayMessage& m) {
-    const bool is_wide = m.stripe_bytes > block_bytes;
-    begin(is_wide ? 9 : 8, Kind::relay, m.tag).uint(to_value(m.chunk)).uint(m.offset).uint(m.size);
-    out_.uint(m.serial);
-    if (m.has_same_hops) {
-      out_.nil();
-    } else {
-      put_hops(m.next);
-    }
-    out_.uint(m.attempt);
-    if (is_wide) out_.uint(m.stripe_bytes / block_bytes);
-    return out_.take();
   }
   Bytes operator()(const FollowMessage& m) {
     return begin(3, Kind::follow, m.tag).uint(m.first).take();
@@ -159,27 +131,23 @@ class Encoder {
     for (const ChunkRun& run : *m.runs) out_.uint(run.first).uint(run.end);
     return out_.take();
   }
-  Bytes operator()(const HearMessage& m) { return begin(2, Kind::hear, m.tag).take(); }
-  Bytes operator()(const LostMessage& m) {
-    begin(4, Kind::lost, m.tag).uint(to_value(m.chunk)).array(m.frames.size());
-    for (const std::uint32_t frame : m.frames) out_.uint(frame);
-    return out_.take();
+  Bytes operator()(const CastMessage& m) {
+    return begin(4, Kind::cast, m.tag).uint(m.size).bin(m.upcoming.to_wire()).take();
   }
+  Bytes operator()(const RetiredMessage& m) { return begin(2, Kind::hear, m.tag).take(); }
   Bytes operator()(const HeadMessage& m) {
     begin(7, Kind::head, m.tag).uint(m.size).bin(m.hash);
-    out_.bin(m.signer.bytes).bin(m.signature.bytes);
-    put_hops(m.next);
-    return out_.take();
+    return out_.bin(m.signer.bytes).bin(m.signature.bytes).array(0).take();
   }
   Bytes operator()(const NeedMessage& m) {
-    begin(13, Kind::need, m.tag)
+    begin(14, Kind::need, m.tag)
         .bin(m.need.to_wire())
         .bin(m.wanted.to_wire())
         .bin(m.expected.to_wire())
         .bin(m.importing.to_wire());
     out_.bin(m.overdue.to_wire()).bin(m.verified_only.to_wire()).uint(m.piece_cells);
     out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order);
-    return out_.boolean(m.can_fetch).take();
+    return out_.boolean(m.can_fetch).boolean(m.is_listening).take();
   }
   Bytes operator()(const OfferMessage& m) {
     begin(6, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
@@ -199,10 +167,6 @@ class Encoder {
   MsgWriter& put_piece(CellRun piece) { return out_.uint(piece.first).uint(piece.size()); }
   MsgWriter& begin(std::size_t size, Kind kind, const SwarmTag& tag) {
     return out_.array(size).uint(static_cast<std::uint64_t>(kind)).bin(tag.bytes);
-  }
-  void put_hops(const std::vector<HopName>& hops) {
-    out_.array(hops.size());
-    for (const HopName hop : hops) out_.uint(hop);
   }
   void put_map(const std::optional<std::uint64_t>& size, const HaveMap& have) {
     if (size) {
@@ -306,38 +270,6 @@ RejectMessage get_reject(MsgReader& in, const SwarmTag& tag) {
   return m;
 }
 
-std::vector<HopName> get_hops(MsgReader& in) {
-  std::vector<HopName> hops;
-  MsgReader list = in.array();
-  if (list.ok() && list.remaining() > limits::relay_hops_max) in.fail(BaseError::limit_exceeded);
-  while (in.ok() && list.ok() && list.remaining() > 0) hops.push_back(get_u32(list, UINT32_MAX));
-  in.merge(list);
-  return hops;
-}
-
-RelayMessage get_relay(MsgReader& in, const SwarmTag& tag) {
-  RelayMessage m{.tag = tag};
-  m.chunk = get_chunk(in);
-  m.offset = get_u32(in, limits::chunk_bytes_max - 1);
-  m.size = in.uint(limits::blob_bytes_max);
-  m.serial = get_u32(in, UINT32_MAX);
-  m.has_same_hops = in.next_is_nil();
-  if (!m.has_same_hops) m.next = get_hops(in);
-  m.attempt = get_u32(in, relay_attempts_max);
-  if (in.ok() && in.remaining() > 0) {
-    const std::uint32_t blocks = get_u32(in, limits::wide_frame_bytes_max / block_bytes);
-    if (blocks < 2 || !std::has_single_bit(blocks)) in.fail(BaseError::malformed);
-    m.stripe_bytes *= blocks;
-  }
-  if (!in.ok()) return m;
-  const BlobLayout layout(m.size);
-  if (to_value(m.chunk) >= layout.chunk_count() || m.offset % m.stripe_bytes != 0 ||
-      m.offset >= layout.chunk_size(m.chunk)) {
-    in.fail(BaseError::malformed);
-  }
-  return m;
-}
-
 CrecMessage get_crec(MsgReader& in, const SwarmTag& tag) {
   CrecMessage m{.tag = tag};
   m.chunk = get_chunk(in);
@@ -346,7 +278,9 @@ CrecMessage get_crec(MsgReader& in, const SwarmTag& tag) {
   m.signer.bytes = in.bin_array<32>();
   m.signature.bytes = in.bin_array<64>();
   const auto link = link_from_wire(in.bin());
-  if (!in.next_is_nil()) m.next = get_hops(in);
+  // The relay of older releases adds a list of hops, and sends the hashes of the blocks.
+  const bool is_relayed = !in.next_is_nil();
+  if (is_relayed) static_cast<void>(in.array());
   if (!in.ok()) return m;
   const BlobLayout layout(m.size);
   const bool is_last = to_value(m.chunk) + 1 == layout.chunk_count();
@@ -357,13 +291,12 @@ CrecMessage get_crec(MsgReader& in, const SwarmTag& tag) {
     return m;
   }
   const std::uint64_t count =
-      m.next ? (layout.chunk_size(m.chunk) + block_bytes - 1) / block_bytes : 1;
+      is_relayed ? (layout.chunk_size(m.chunk) + block_bytes - 1) / block_bytes : 1;
   if (hashes.size() != count) {
     in.fail(BaseError::malformed);
     return m;
   }
-  m.hash = m.next ? chunk_hash(hashes) : hashes.front();
-  if (m.next) m.blocks = std::move(hashes);
+  m.hash = is_relayed ? chunk_hash(hashes) : hashes.front();
   return m;
 }
 
@@ -373,7 +306,7 @@ HeadMessage get_head(MsgReader& in, const SwarmTag& tag) {
   m.hash = in.bin_array<32>();
   m.signer.bytes = in.bin_array<32>();
   m.signature.bytes = in.bin_array<64>();
-  m.next = get_hops(in);
+  static_cast<void>(in.array());  // the hops of older releases
   if (in.ok() && BlobLayout(m.size).chunk_count() == 1) in.fail(BaseError::malformed);
   return m;
 }
@@ -410,18 +343,6 @@ MidstatesMessage get_midstates(MsgReader& in, const SwarmTag& tag) {
   return m;
 }
 
-LostMessage get_lost(MsgReader& in, const SwarmTag& tag) {
-  constexpr std::size_t frames_max = limits::chunk_bytes_max / frame_bytes;
-  LostMessage m{.tag = tag};
-  m.chunk = get_chunk(in);
-  MsgReader list = in.array();
-  if (list.ok() && list.remaining() > frames_max) in.fail(BaseError::malformed);
-  while (in.ok() && list.ok() && list.remaining() > 0)
-    m.frames.push_back(get_u32(list, frames_max - 1));
-  in.merge(list);
-  return m;
-}
-
 CellSet get_cells(MsgReader& in) {
   auto cells = CellSet::from_wire(in.bin());
   if (cells) return std::move(*cells);
@@ -437,7 +358,8 @@ CellRun get_piece(MsgReader& in) {
 NeedMessage get_need(MsgReader& in, const SwarmTag& tag) {
   NeedMessage m{tag,           get_cells(in), get_cells(in), get_cells(in),
                 get_cells(in), get_cells(in), get_cells(in), get_u32(in, piece_cells_max),
-                in.boolean(),  in.boolean(),  in.boolean(),  in.boolean()};
+                in.boolean(),  in.boolean(),  in.boolean(),  in.boolean(),
+                in.boolean()};
   if (in.ok() && !std::has_single_bit(m.piece_cells)) in.fail(BaseError::malformed);
   return m;
 }
@@ -482,14 +404,10 @@ SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
       return VouchMessage{tag, chunk, in.bin_array<32>()};
     }
     case Kind::relay:
-      return get_relay(in, tag);
-    case Kind::relay_vouch: {
-      const ChunkIndex chunk = get_chunk(in);
-      const std::uint32_t serial = get_u32(in, UINT32_MAX);
-      const std::uint64_t stripes = in.uint();
-      if (stripes == 0) in.fail(BaseError::malformed);
-      return RelayVouchMessage{tag, chunk, serial, stripes, in.uint()};
-    }
+    case Kind::relay_vouch:
+    case Kind::hear:
+    case Kind::lost:
+      return RetiredMessage{tag};
     case Kind::head:
       return get_head(in, tag);
     case Kind::follow:
@@ -500,10 +418,8 @@ SessionMessage get_message(Kind kind, MsgReader& in, const SwarmTag& tag) {
     }
     case Kind::want_ranges:
       return get_want_ranges(in, tag);
-    case Kind::hear:
-      return HearMessage{tag};
-    case Kind::lost:
-      return get_lost(in, tag);
+    case Kind::cast:
+      return CastMessage{tag, in.uint(limits::blob_bytes_max), get_cells(in)};
     case Kind::need:
       return get_need(in, tag);
     case Kind::offer:
@@ -526,11 +442,11 @@ Bytes encode(const SessionMessage& message) { return std::visit(Encoder{}, messa
 Result<SessionMessage> decode_session_message(ByteView bytes) {
   if (bytes.size() > limits::control_frame_bytes_max) return BaseError::limit_exceeded;
   MsgReader in = MsgReader::parse(bytes, message_limits);
-  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::withdraw)));
+  const auto kind = static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::cast)));
   const SwarmTag tag{in.bin_array<16>()};
   if (!in.ok()) return in.error();
   SessionMessage message = get_message(kind, in, tag);
-  if (!in.done()) return in.error();
+  if (!std::holds_alternative<RetiredMessage>(message) && !in.done()) return in.error();
   return message;
 }
 
@@ -539,8 +455,6 @@ bool is_crec_message(ByteView bytes) {
 }
 
 bool is_wide(const SessionMessage& message) {
-  if (const auto* relay = std::get_if<RelayMessage>(&message))
-    return relay->stripe_bytes > block_bytes;
   const auto* request = std::get_if<RequestMessage>(&message);
   return request != nullptr && request->length > block_bytes;
 }

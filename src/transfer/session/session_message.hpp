@@ -9,9 +9,9 @@
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "transfer/chunk.hpp"
 #include "transfer/offers/offer_messages.hpp"
 #include "transfer/permits/lease_wire.hpp"
-#include "transfer/relay/relay.hpp"
 
 #include <array>
 #include <cstdint>
@@ -77,9 +77,7 @@ struct BusyMessage {
   SwarmTag tag;
   std::uint32_t retry_ms = 0;
 };
-/// The chunk's hash, vouched for by the node that took it from upstream. Of a relayed chunk
-/// it follows the stripes: then `next` names who is to get it after the receiver, and the hashes of
-/// the blocks tell which stripe is wrong, if any.
+/// The chunk's hash, vouched for by the node that took it from upstream.
 struct CrecMessage {
   SwarmTag tag;
   ChunkIndex chunk{};
@@ -87,8 +85,6 @@ struct CrecMessage {
   ChunkHash hash{};
   NodePublicKey signer;
   Signature signature;
-  std::optional<std::vector<HopName>> next;
-  std::vector<ChunkHash> blocks{};  ///< empty without `next`; else `hash` is theirs
   std::optional<LinkProof> link{};  ///< as in Crec
   bool is_checked = false;          ///< not sent: the driver has found the signature valid
 };
@@ -116,37 +112,6 @@ struct VouchMessage {
   std::array<std::byte, 32> list{};
 };
 
-/// The serial of a RELAY that no bytes follow: its receiver has them, or gets them from another
-/// node.
-inline constexpr std::uint32_t no_bytes = 0;
-
-/// Part of a chunk follows in payload frames marked as relayed, from its begin on, without having
-/// been asked for.
-struct RelayMessage {
-  SwarmTag tag;
-  ChunkIndex chunk{};
-  std::uint32_t offset = 0;   ///< within the chunk, a multiple of `stripe_bytes`
-  std::uint64_t size = 0;     ///< of the blob
-  std::uint32_t serial = 0;   ///< random: the sender's vouch names it; or no_bytes
-  std::vector<HopName> next;  ///< who is to get it after the receiver, at most relay_hops_max
-  /// Of the claim by which the chunk is fetched, at most relay_attempts_max: what came of a former
-  /// one is begun anew.
-  std::uint32_t attempt = 1;
-  bool has_same_hops = false;  ///< `next` is left out: hop_memory.hpp
-  /// A power of two. A wide stripe stands for each of its blocks, and needs a wide session.
-  std::uint32_t stripe_bytes = block_bytes;
-};
-
-/// The sender has verified the chunk, whose hash is this, and passed these of its stripes on, under
-/// this serial, as it verified them.
-struct RelayVouchMessage {
-  SwarmTag tag;
-  ChunkIndex chunk{};
-  std::uint32_t serial = 0;
-  std::uint64_t stripes = 0;  ///< bit i: the stripe at i * limits::block_bytes; not 0
-  HashMark hash = 0;
-};
-
 /// The hash of the blob's first 16 KiB, vouched for by the node that takes
 /// them from upstream: who has them may give them to readers before the first chunk is whole.
 struct HeadMessage {
@@ -155,7 +120,6 @@ struct HeadMessage {
   ChunkHash hash{};
   NodePublicKey signer;
   Signature signature;
-  std::vector<HopName> next;  ///< as in RelayMessage
 };
 
 /// The sender wants to hear of the states that the receiver's running proof has reached and will
@@ -173,20 +137,19 @@ struct ReachedMessage {
   std::vector<Midstate> part;
 };
 
-/// What the receiver sends to the cluster's multicast group of this blob arrives here.
-struct HearMessage {
+/// Only on the multicast group: the sender is going to send these cells there.
+struct CastMessage {
+  SwarmTag tag;
+  std::uint64_t size = 0;  ///< of the blob
+  CellSet upcoming;
+};
+/// A message of the push relay of releases up to 0.5.0. It is ignored.
+struct RetiredMessage {
   SwarmTag tag;
 };
 
-/// These frames of what came by the group did not come: the sender is asked to send them there
-/// again. None: the receiver began late, and needs room for what left before.
-struct LostMessage {
-  SwarmTag tag;
-  ChunkIndex chunk{};
-  std::vector<std::uint32_t> frames;  ///< positions in the chunk in units of frame_bytes
-};
-
-/// The chunks that the sender lacks and wants. It replaces the sender's earlier statement.
+/// The chunks that a node of release 0.5.0 lacks and wants. It replaces the sender's earlier
+/// statement.
 struct WantRangesMessage {
   static constexpr std::size_t runs_max = 256;
 
@@ -198,12 +161,11 @@ struct WantRangesMessage {
 using SessionMessage =
     std::variant<OpenMessage, StateMessage, HaveMessage, RequestMessage, CancelMessage,
                  RejectMessage, BusyMessage, CrecMessage, GetMidstatesMessage, MidstatesMessage,
-                 CloseMessage, VouchMessage, RelayMessage, RelayVouchMessage, HeadMessage,
-                 FollowMessage, ReachedMessage, HearMessage, LostMessage, WantRangesMessage,
-                 NeedMessage, OfferMessage, TakeMessage, WithdrawMessage>;
+                 CloseMessage, VouchMessage, HeadMessage, FollowMessage, ReachedMessage,
+                 WantRangesMessage, NeedMessage, OfferMessage, TakeMessage, WithdrawMessage,
+                 CastMessage, RetiredMessage>;
 
 inline constexpr std::size_t have_chunks_max = 1024;           ///< per HAVE
-inline constexpr std::uint32_t relay_attempts_max = 16;        ///< later ones are like this one
 inline constexpr std::size_t midstates_per_part_max = 16'384;  ///< 512 KiB per MIDSTATES
 
 [[nodiscard]] Bytes encode(const SessionMessage& message);
@@ -215,7 +177,7 @@ inline constexpr std::size_t midstates_per_part_max = 16'384;  ///< 512 KiB per 
 [[nodiscard]] Result<SessionMessage> decode_session_message(ByteView bytes);
 /// Looks at the kind only.
 [[nodiscard]] bool is_crec_message(ByteView bytes);
-/// True for a request or a stripe of more than one block.
+/// True for a request of more than one block.
 [[nodiscard]] bool is_wide(const SessionMessage& message);
 
 }  // namespace waggle::transfer

@@ -31,7 +31,7 @@ struct SessionKeeperTuning {
   Duration evict_idle_min = std::chrono::milliseconds(250);
 };
 
-/// How sessions share this node's uplink (SessionTable).
+/// How requests for whole chunks share this node's uplink (SessionTable).
 struct UplinkTuning {
   /// A further peer is answered BUSY while `uploads_max` peers are served and `late_uploads_min` of
   /// them have waited `upload_late_after` for a block. A few peers with a whole chunk can serve the
@@ -41,30 +41,6 @@ struct UplinkTuning {
   Duration upload_late_after = std::chrono::milliseconds(500);
   /// A peer that has taken no block for this long may be dead, and is not counted.
   Duration upload_dead_after = std::chrono::seconds(5);
-
-  /// A session is stalled if none of its relayed bytes left for `stall_timeout`, or for half of
-  /// that while `stall_bytes` left on others. Both are generous: on a narrow uplink each session
-  /// waits long for its share, and stripes that are rerouted too early are sent twice.
-  std::uint64_t stall_bytes = 6 * limits::MiB;
-  Duration stall_timeout = std::chrono::seconds(4);
-  /// It then gets no stripe for this time, which doubles if it stalls again soon.
-  Duration rest_first = std::chrono::seconds(5);
-  Duration rest_max = std::chrono::seconds(60);
-
-  /// A session takes stripes until it holds what the uplink sends in this time, within these
-  /// bounds. Upstream reads pause while all sessions hold half of that, or twice the lower bound.
-  Duration queue_time = std::chrono::milliseconds(50);
-  std::uint64_t queue_bytes_min = limits::MiB;
-  std::uint64_t queue_bytes_max = 16 * limits::MiB;
-  /// On a slow link they pause sooner, because whatever waits here is late at every later hop.
-  Duration backlog_max = std::chrono::milliseconds(250);
-  /// A paused read waits for at most this many queued bytes per session, which is the size of one
-  /// read: when N nodes fetch and relay, a node's own data is one of N - 1 parts of what it sends.
-  std::uint64_t fetch_wait_bytes = 256 * limits::KiB;
-
-  /// A stripe that leaves within this time is sent as one frame. Smaller frames cost CPU time, and
-  /// only save each hop a part of this time.
-  Duration whole_stripe_time = std::chrono::milliseconds(2);
 };
 
 }  // namespace waggle::transfer

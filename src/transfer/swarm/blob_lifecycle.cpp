@@ -8,8 +8,7 @@ namespace waggle::transfer {
 
 BlobLifecycle::BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
                              ChunkAssembler& assembler, ChunkVerifier& verifier,
-                             OriginRequests& requests, HaveBatcher& haves, BlockRequests& blocks,
-                             RelaySupervisor& supervisor, SwarmOffers& offers)
+                             OriginRequests& requests, HaveBatcher& haves, SwarmOffers& offers)
     : blob_(blob),
       readers_(readers),
       peers_(peers),
@@ -18,8 +17,6 @@ BlobLifecycle::BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers
       verifier_(verifier),
       requests_(requests),
       haves_(haves),
-      blocks_(blocks),
-      supervisor_(supervisor),
       offers_(offers) {}
 
 void BlobLifecycle::hint_size(TimePoint now, std::uint64_t size) {
@@ -36,8 +33,6 @@ void BlobLifecycle::restart(TimePoint now) {
   requests_.abandon_all(now);
   held_.release_all(now);
   haves_.reset();
-  blocks_.reset();
-  supervisor_.reset();
   start_empty();
   // Peers learn that what follows is unrelated to what this node sent before.
   peers_.broadcast_state();
@@ -46,7 +41,6 @@ void BlobLifecycle::restart(TimePoint now) {
 void BlobLifecycle::prove(TimePoint now, const Digest& digest) {
   blob_.mark_proven(digest);
   assembler_.drop_all();
-  blocks_.reset();
   requests_.abandon_all(now);
   blob_.commit(verifier_.ban_liars(now));
 }

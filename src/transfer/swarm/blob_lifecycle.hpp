@@ -8,9 +8,7 @@
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_set.hpp"
-#include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_supervisor.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
@@ -23,8 +21,7 @@ class BlobLifecycle {
  public:
   BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
                 ChunkAssembler& assembler, ChunkVerifier& verifier, OriginRequests& requests,
-                HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
-                SwarmOffers& offers);
+                HaveBatcher& haves, SwarmOffers& offers);
 
   /// Takes a size from the index, a peer or a registrar. The first hint stays until the origin
   /// speaks.
@@ -57,8 +54,6 @@ class BlobLifecycle {
   ChunkVerifier& verifier_;
   OriginRequests& requests_;
   HaveBatcher& haves_;
-  BlockRequests& blocks_;
-  RelaySupervisor& supervisor_;
   SwarmOffers& offers_;
 };
 

@@ -10,24 +10,31 @@
 namespace waggle::transfer {
 namespace {
 
+std::uint64_t turn_in(const SwarmTag& tag, const NodeId& node) {
+  IdKey key;
+  key.bytes = tag.bytes;
+  return siphash(key, node.bytes);
+}
+
 SwarmName name_of(SwarmId id, SwarmKey key, const NodeId& self, TimePoint now) {
   const SwarmTag tag = key.tag();
-  return {id, std::move(key), tag, swarm_order(tag, self, {}), now};
+  return {id, std::move(key), tag, turn_in(tag, self), now};
 }
 
 }  // namespace
 
 BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key,
                      TimePoint now, PendingWork& work, std::map<Digest, std::uint64_t>& complete)
-    : node_(node),
-      out_(out),
+    : out_(out),
       work_(work),
       complete_(complete),
       name_(name_of(id, std::move(key), node.id(), now)),
       server_(server_of(name_.key.origin)),
       is_provisional_(transfer::is_provisional(name_.key.origin)),
-      uses_offers_(node.view().uses_offers() && !is_transient(name_.key)),
+      is_transient_(transfer::is_transient(name_.key)),
       digest_(name_.key.digest) {}
+
+std::uint64_t BlobState::turn_of(const NodeId& node) const { return turn_in(name_.tag, node); }
 
 std::uint64_t BlobState::have_bytes() const {
   if (!size_) return 0;
@@ -87,7 +94,7 @@ void BlobState::mark_proven(const Digest& digest) {
 
 void BlobState::commit(std::span<const Midstate> midstates) {
   out_.emit(SwarmProven{name_.id});
-  if (is_transient(name_.key)) return;
+  if (is_transient_) return;
   out_.emit(CommitBlob{name_.id,
                        {midstates.begin(), midstates.end()},
                        is_provisional_ ? std::optional(digest_) : std::nullopt});

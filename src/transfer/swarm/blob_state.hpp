@@ -43,6 +43,7 @@ class BlobState {
   [[nodiscard]] const SwarmTag& tag() const { return name_.tag; }
   /// This node's position in a pseudo-random order of nodes that is specific to the blob.
   [[nodiscard]] std::uint64_t turn() const { return name_.turn; }
+  [[nodiscard]] std::uint64_t turn_of(const NodeId& node) const;
   [[nodiscard]] TimePoint began() const { return name_.began; }
 
   /// See SwarmMode::provisional. Even when complete, such a swarm is a peer and never a holder.
@@ -65,6 +66,8 @@ class BlobState {
   [[nodiscard]] bool has(ChunkIndex chunk) const {
     return to_value(chunk) < have_.size() && have_.test(to_value(chunk));
   }
+  /// True if all chunks are here. The proof may still be missing.
+  [[nodiscard]] bool is_received() const { return size_ && have_.all(); }
   [[nodiscard]] const Bitfield& extents_done() const { return extents_done_; }
   [[nodiscard]] std::uint64_t have_bytes() const;
   /// The chunks as they are advertised to peers.
@@ -92,14 +95,13 @@ class BlobState {
   [[nodiscard]] bool has_foreign_chunks() const { return has_foreign_chunks_; }
   /// True if the digest itself proves the only chunk.
   [[nodiscard]] bool is_own_link() const { return layout_.chunk_count() == 1 && !is_provisional_; }
-  /// True for less than one block, which is not worth a relay, a signature or a journal.
+  /// True for less than one block, which is not worth an offer, a signature or a journal.
   [[nodiscard]] bool is_small() const { return size_ && *size_ < block_bytes; }
-  /// True if chunks may travel as relayed stripes. False while the size is unknown.
-  [[nodiscard]] bool may_relay() const { return !uses_offers_ && may_forward(); }
-  /// True if the swarm has the scheduler of `offers/` in place of the relay. Constant for its life.
-  [[nodiscard]] bool uses_offers() const { return uses_offers_; }
-  /// As may_relay(), for that scheduler. If neither holds, whole chunks are requested.
-  [[nodiscard]] bool may_offer() const { return uses_offers_ && may_forward(); }
+  /// True if the blob's bytes travel in pieces (docs/design/scheduler.md). Otherwise whole chunks
+  /// are requested. False while the size is unknown.
+  [[nodiscard]] bool may_offer() const {
+    return !is_transient_ && !is_recovering() && size_ && !is_small();
+  }
 
   /// After a new size the caller must call clear_chunks().
   void set_size(std::uint64_t size, bool is_confirmed);
@@ -142,12 +144,8 @@ class BlobState {
     bool is_open = false;
   };
 
-  [[nodiscard]] bool may_forward() const {
-    return node_.config().relays && !is_recovering() && size_ && !is_small();
-  }
   void close_file(bool discard);
 
-  const LocalNode& node_;
   OutputQueue& out_;
   PendingWork& work_;
   std::map<Digest, std::uint64_t>& complete_;
@@ -155,7 +153,7 @@ class BlobState {
   const SwarmName name_;
   const std::string server_;
   const bool is_provisional_;
-  const bool uses_offers_;
+  const bool is_transient_;
   Digest digest_;
   std::optional<std::uint64_t> size_;
   bool is_size_confirmed_ = false;

@@ -7,17 +7,14 @@
 namespace waggle::transfer {
 
 ChunkIntake::ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
-                         TransferProgress& progress, ChunkVerifier& verifier,
-                         FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
+                         TransferProgress& progress, ChunkVerifier& verifier, HaveBatcher& haves,
                          SwarmOffers& offers, ProofSupervisor& proofs, OutputQueue& out)
     : blob_(blob),
       held_(held),
       assembler_(assembler),
       progress_(progress),
       verifier_(verifier),
-      publisher_(publisher),
       haves_(haves),
-      supervisor_(supervisor),
       offers_(offers),
       proofs_(proofs),
       out_(out) {}
@@ -36,21 +33,18 @@ void ChunkIntake::resume(TimePoint now, std::span<const StoredChunk> chunks) {
 void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source,
                            const Download& download, std::span<const ChunkHash> blocks) {
   if (blob_.has(chunk)) return;
-  verifier_.add_verified(now, chunk, download, blocks);
+  verifier_.add_verified(chunk, download, blocks);
   // The sender can then serve another node, and knows that the chunk has a second source.
   if (out_.sessions().find(source) != nullptr) out_.send(source, HaveMessage{blob_.tag(), {chunk}});
-  supervisor_.chunk_verified(chunk, source, download, blocks);
+  if (source == piece_source) out_.stats().relayed_bytes += download.size;
   add(now, chunk, ChunkSource::peer, blocks);
-  publisher_.chunk_stored(now, chunk, source, blocks);
 }
 
-void ChunkIntake::fetched(TimePoint now, FetchKind kind, ChunkIndex chunk,
-                          std::span<const ChunkHash> blocks, const std::optional<LinkProof>& link,
+void ChunkIntake::fetched(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                          const std::optional<LinkProof>& link,
                           const std::optional<Signature>& signature) {
   verifier_.add_fetched(chunk, blocks, link, signature);
-  const bool is_published = publisher_.is_published(now, kind, chunk);
   add(now, chunk, ChunkSource::upstream, blocks);
-  if (is_published) publisher_.chunk_stored(now, chunk, fetch_source, blocks);
 }
 
 void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source,
@@ -58,16 +52,14 @@ void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source,
   if (!blob_.add_chunk(chunk, source)) return;
   progress_.chunk_stored(now, chunk, source);
   assembler_.mark_assigned(chunk);
-  const ChunkSpread spread = haves_.spread_of(chunk, source);
-  supervisor_.retire(now, chunk);
+  offers_.chunk_stored(now, chunk, source, blocks);
   assembler_.cancel_all_sources(chunk);
   verifier_.chunk_stored(chunk);
-  offers_.chunk_stored(now, chunk, blocks);
   out_.emit(ChunkReady{blob_.id(), chunk, source});
   const std::uint64_t bytes = blob_.layout().chunk_size(chunk);
   if (source == ChunkSource::peer) out_.stats().peer_bytes += bytes;
   if (source == ChunkSource::upstream) out_.stats().upstream_chunk_bytes += bytes;
-  haves_.queue(now, chunk, spread, progress_.beat());
+  haves_.queue(now, chunk);
   const ExtentIndex extent = blob_.layout().extent_of(chunk);
   if (blob_.complete_extent(extent)) held_.extent_completed(now, extent);
   proofs_.advance(now);

@@ -5,12 +5,10 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/offers/swarm_offers.hpp"
-#include "transfer/origin/fetch_publisher.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_supervisor.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
@@ -24,17 +22,16 @@ namespace waggle::transfer {
 class ChunkIntake {
  public:
   ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
-              TransferProgress& progress, ChunkVerifier& verifier, FetchPublisher& publisher,
-              HaveBatcher& haves, RelaySupervisor& supervisor, SwarmOffers& offers,
-              ProofSupervisor& proofs, OutputQueue& out);
+              TransferProgress& progress, ChunkVerifier& verifier, HaveBatcher& haves,
+              SwarmOffers& offers, ProofSupervisor& proofs, OutputQueue& out);
 
   /// The opened file holds these chunks.
   void resume(TimePoint now, std::span<const StoredChunk> chunks);
   /// A download has passed its proof.
   void verified(TimePoint now, ChunkIndex chunk, SessionId source, const Download& download,
                 std::span<const ChunkHash> blocks);
-  /// A fetch of this kind has stored the chunk.
-  void fetched(TimePoint now, FetchKind kind, ChunkIndex chunk, std::span<const ChunkHash> blocks,
+  /// A fetch has stored the chunk.
+  void fetched(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks,
                const std::optional<LinkProof>& link,
                const std::optional<Signature>& signature = std::nullopt);
 
@@ -48,9 +45,7 @@ class ChunkIntake {
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
   ChunkVerifier& verifier_;
-  FetchPublisher& publisher_;
   HaveBatcher& haves_;
-  RelaySupervisor& supervisor_;
   SwarmOffers& offers_;
   ProofSupervisor& proofs_;
   OutputQueue& out_;

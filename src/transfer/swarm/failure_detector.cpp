@@ -34,7 +34,7 @@ std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
   if (upstream_.failures() >= tuning_.origin_down_failures && silence >= tuning_.after / 2)
     origins_.mark_down(now, origin);
   // Only the hash is missing, which can take longer than any timeout and needs no source.
-  if (blob_.size() && blob_.have().all() && !blob_.is_provisional()) return std::nullopt;
+  if (blob_.is_received() && !blob_.is_provisional()) return std::nullopt;
   const bool is_paused_long = upstream_.paused_until() - now >= tuning_.after;
   const bool is_down = upstream_.failures() > 0 && origins_.was_down(now, origin, progress_.last());
   const bool is_origin_closed = upstream_.is_denied() || is_paused_long || is_down;
@@ -72,10 +72,7 @@ bool FailureDetector::has_other_source() const {
   const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
     return !candidates_.find(node)->dead_end;
   });
-  // A follower may reach the origin, and tells only of whole chunks.
-  if (has_holder || candidates_.had_followers() || candidates_.is_following() ||
-      fetches_.is_fetching())
-    return true;
+  if (has_holder || fetches_.is_fetching()) return true;
   const auto may_come = [this](const auto& entry) {
     const auto chunk = readers_.next_chunk(entry.second);
     return chunk && cells_.may_come(*chunk);

@@ -25,8 +25,7 @@ class PendingWork {
   /// Both wake_all_peers() and claims_changed().
   void sources_changed() { are_all_woken_ = have_claims_changed_ = has_parts_ = true; }
   /// A peer has gone, a candidate has come, or time has passed.
-  void want_peers() { are_peers_wanted_ = have_roles_changed_ = true; }
-  [[nodiscard]] bool take_roles_changed() { return std::exchange(have_roles_changed_, false); }
+  void want_peers() { are_peers_wanted_ = true; }
 
   [[nodiscard]] bool has_parts() const { return has_parts_; }
   [[nodiscard]] bool has_woken_peers() const { return !woken_.empty(); }
@@ -50,7 +49,6 @@ class PendingWork {
   std::set<NodeId> woken_;
   bool have_claims_changed_ = false;
   bool has_parts_ = false;
-  bool have_roles_changed_ = false;
   bool are_all_woken_ = false;
   bool are_peers_wanted_ = true;
 };

@@ -28,11 +28,7 @@ Duration draw_patience(const LocalNode& node, Prng& prng) {
 }  // namespace
 
 ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
-    : node_(node),
-      blob_(blob),
-      prng_(prng),
-      patience_(draw_patience(node, prng)),
-      picker_(node.tuning().picker) {}
+    : node_(node), blob_(blob), prng_(prng), patience_(draw_patience(node, prng)) {}
 
 void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals,
                     std::uint64_t end) {
@@ -104,7 +100,6 @@ std::optional<SwarmReader> ReaderSet::remove(ReaderId id) {
 }
 
 void ReaderSet::size_changed() {
-  wanted_at_tick_ = wanted_earlier_ = Bitfield(blob_.layout().chunk_count());
   drop_past_ranges();
   update_windows();
 }
@@ -112,7 +107,6 @@ void ReaderSet::size_changed() {
 void ReaderSet::drop_past_ranges() {
   if (!blob_.size()) return;
   wanted_ = Bitfield(blob_.layout().chunk_count());
-  accepts_all_ = false;
   if (are_partial()) ++version_;
   for (const auto& [id, reader] : readers_) want_range(reader);
 }
@@ -130,8 +124,6 @@ void ReaderSet::want_range(const SwarmReader& reader) {
     const std::uint64_t window = std::max(tuning().crowd_window_bytes, reader.offset / 2);
     ahead_end = std::max(ahead_end, ReadRuns::ahead_end(reader.offset, window, window / 8));
   }
-  const bool accepts = is_in_crowd() || (follows_segment_ && is_crowd_in_order_ && are_in_order());
-  if (std::exchange(accepts_all_, accepts) != accepts) ++version_;
   const std::uint64_t end = std::min(
       layout.size(),
       std::max({reader.offset + 1, reader.end, ahead_end - ahead_end % layout.chunk_bytes()}));
@@ -266,12 +258,6 @@ std::optional<std::uint32_t> ReaderSet::next_wanted(std::uint32_t from) const {
     const auto wanted = wanted_.find(true, *missing);
     missing = wanted ? blob_.have().find(false, *wanted) : std::nullopt;
   }
-  return missing ? std::optional(static_cast<std::uint32_t>(*missing)) : std::nullopt;
-}
-
-std::optional<std::uint32_t> ReaderSet::next_accepted(std::uint32_t from) const {
-  if (!accepts_all_) return next_wanted(from);
-  const auto missing = blob_.have().find(false, from);
   return missing ? std::optional(static_cast<std::uint32_t>(*missing)) : std::nullopt;
 }
 

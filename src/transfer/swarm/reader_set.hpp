@@ -56,8 +56,6 @@ class ReaderSet {
   void size_changed();
   /// From now on, only the present readers' ranges are wanted.
   void drop_past_ranges();
-  /// Due at every tick; see is_known_to_want().
-  void tick() { wanted_earlier_ = std::exchange(wanted_at_tick_, wanted_); }
   /// See PartialWanters::do_all_read_in_order.
   void set_crowd_in_order(bool is_in_order);
   /// Nothing has arrived for a while. A range that waits for the proof then turns to claims.
@@ -133,15 +131,8 @@ class ReaderSet {
   [[nodiscard]] bool wants(ChunkIndex chunk) const {
     return !are_sparse() || wanted_.test(to_value(chunk));
   }
-  /// True if the chunk has been wanted for so long that its sender must have known.
-  [[nodiscard]] bool is_known_to_want(ChunkIndex chunk) const {
-    return !are_sparse() || accepts_all_ || wanted_earlier_.test(to_value(chunk));
-  }
   /// The first chunk at or after `from` that is wanted and missing.
   [[nodiscard]] std::optional<std::uint32_t> next_wanted(std::uint32_t from) const;
-  /// The same for chunks that others may push. In a crowd these are all chunks: the leading node
-  /// reads ahead as far as this one, so it fetches each chunk before this one wants it.
-  [[nodiscard]] std::optional<std::uint32_t> next_accepted(std::uint32_t from) const;
   /// Changes whenever the readers want other chunks.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// False without readers.
@@ -155,6 +146,8 @@ class ReaderSet {
   void set_prefetch(ReaderId id, bool is_prefetch);
   /// False without readers.
   [[nodiscard]] bool are_all_prefetch() const;
+  /// False if the blob is only prefetched or read ahead.
+  [[nodiscard]] bool is_awaited() const { return !are_all_prefetch() && !are_all_ahead(); }
 
  private:
   void update_windows();
@@ -177,11 +170,10 @@ class ReaderSet {
   bool have_container_ = false;
   bool are_scanning_ = false;
   bool is_crowd_in_order_ = false;
-  bool accepts_all_ = false;  ///< in a crowd, until the readers pause
   bool has_ranges_ = false;
   bool wants_all_ = false;
   bool needs_proof_ = false;
-  Bitfield wanted_, wanted_at_tick_, wanted_earlier_;  ///< by chunk, while the readers are sparse
+  Bitfield wanted_;  ///< by chunk, while the readers are sparse
   std::uint64_t version_ = 1;
 };
 

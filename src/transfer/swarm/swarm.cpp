@@ -18,43 +18,41 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
   return now + random_delay(prng, period) + Duration(1);
 }
 
-WantRangesMessage ranges_of(const NeedMessage& message, const BlobLayout& layout) {
-  if (!message.is_partial) return {message.tag, std::nullopt};
-  const CellSet cells = message.wanted & CellSet(cells_of(layout, 0, layout.chunk_count()));
-  std::vector<ChunkRun> runs;
-  for (auto first = cells.first_from(); first && runs.size() < WantRangesMessage::runs_max;) {
-    const Cell last = cells.run_from(*first).end - 1;
-    runs.push_back({to_value(chunk_of(layout, *first)), to_value(chunk_of(layout, last)) + 1});
-    first = cells.first_from(cells_of(layout, 0, runs.back().end).end);
-  }
-  return {message.tag, std::move(runs), message.is_in_order};
+PartialWanters::Statement ranges_of(const NeedMessage& message, const BlobLayout& layout) {
+  if (!message.is_partial) return {};
+  const std::uint64_t bytes = std::min(message.wanted.count() * cell_bytes, layout.size());
+  return {(bytes + layout.chunk_bytes() - 1) / layout.chunk_bytes(), message.is_in_order};
 }
 
-bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have().all(); }
+PartialWanters::Statement ranges_of(const WantRangesMessage& message) {
+  if (!message.runs) return {};
+  std::uint64_t chunks = 0;
+  for (const ChunkRun& run : *message.runs) chunks += run.end - run.first;
+  return {chunks, message.is_in_order};
+}
 
 }  // namespace
 
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     : node_(context.node),
       tuning_(context.node.tuning().timers),
-      bans_(context.bans),
       downlink_(context.downlink),
-      waves_(context.waves),
+      link_(context.link),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
       close_at_(now + tuning_.linger),
       state_(context, id, std::move(key), now),
       proof_(context, state_),
-      relay_(context, state_, proof_),
-      origin_(context, state_, relay_),
-      pull_(context, state_, proof_, relay_),
-      control_(context, state_, proof_, relay_, origin_, pull_) {
+      pieces_(context, state_, proof_),
+      origin_(context, state_, pieces_),
+      pull_(context, state_, proof_, pieces_),
+      control_(context, state_, proof_, pieces_, origin_, pull_) {
   const Digest& digest = blob().key().digest;
   if (digest.algorithm() != DigestAlgorithm::sha256) {
     control_.lifecycle.fail(now, SwarmError::unsupported);
     return;
   }
-  state_.held.set_scope(now, state_.candidates.zones().origin_scope());
+  state_.held.set_scope(now, state_.candidates.origin_scope());
   state_.candidates.refresh_holders();
   control_.proofs.resume_recovery(now);
   if (is_isolated(blob().key().origin)) return;
@@ -125,7 +123,7 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   // the next reader should start afresh.
   const bool awaits_next_range =
       !blob().have().none() && !state_.upstream.is_denied() && state_.upstream.failures() == 0;
-  if (state_.progress.is_under_way() || is_fully_received(blob()) || removed->lazy ||
+  if (state_.progress.is_under_way() || blob().is_received() || removed->lazy ||
       awaits_next_range) {
     close_at_ = now + linger();
     if (!removed->lazy) abandoned_at_ = now + tuning_.abandoned_after;
@@ -159,7 +157,7 @@ void Swarm::retry_upstream(TimePoint now) {
 
 void Swarm::node_banned(TimePoint now, const NodeId& node) {
   pull_.connector.banned(now, node);
-  relay_.offers.node_banned(node);
+  pieces_.offers.node_banned(node);
   state_.work.claims_changed();
   origin_.extents.refetch_skipped(now);
   control_.proofs.node_banned(now, node);
@@ -167,12 +165,7 @@ void Swarm::node_banned(TimePoint now, const NodeId& node) {
 
 void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
   if (news.size) hint_size(now, *news.size);
-  for (const NodeId& node : state_.candidates.apply_news(now, news)) {
-    relay_.forwarder.bypass_slow_hop(now, node);
-  }
-  if (!state_.readers.empty()) relay_.topology.dial_wanters(now);
-  relay_.forwarder.forward_head(now);
-  relay_.forwarder.retry_stored(now);
+  state_.candidates.apply_news(news);
 }
 
 void Swarm::trio_unreachable(TimePoint now) {
@@ -184,26 +177,19 @@ void Swarm::trio_unreachable(TimePoint now) {
 }
 
 void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node) {
-  pull_.ranges.repeat_to(node);
-  pull_.ranges.announce();
-  relay_.forwarder.resume(now);
   pull_.connector.session_opened(now, session, node);
 }
 
 void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node) {
-  relay_.timer.session_closed(session);
   state_.candidates.forget_ranges(node);
-  pull_.ranges.repeat_to(node);
-  const bool is_candidate = state_.candidates.stop_awaiting(now, node);
-  relay_.forwarder.reroute(now, session, hop_name(node));
   const bool needs_peers = !state_.readers.empty() && !blob().is_proven();
-  pull_.connector.session_closed(now, session, node, is_candidate, needs_peers);
-  relay_.offers.peers_changed();
+  pull_.connector.session_closed(now, session, node, needs_peers);
+  pieces_.offers.peers_changed();
 }
 
 bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
                           const SessionMessage& message) {
-  SwarmOffers& offers = relay_.offers;
+  SwarmOffers& offers = pieces_.offers;
   if (const auto* offer = std::get_if<OfferMessage>(&message)) {
     offers.on_offer(now, session, node, *offer);
   } else if (const auto* withdraw = std::get_if<WithdrawMessage>(&message)) {
@@ -212,7 +198,14 @@ bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
     if (!blob().may_offer() || state_.peers.on_session(session, node) == nullptr) return true;
     offers.on_need(now, node, *need);
     if (state_.candidates.has_holders()) origin_.slow_holders.judge(now);
-    on_ranges(now, node, ranges_of(*need, blob().layout()));
+    on_ranges(node, ranges_of(*need, blob().layout()));
+  } else if (const auto* cast = std::get_if<CastMessage>(&message)) {
+    if (session != group_session) return true;
+    hint_size(now, cast->size);
+    offers.on_cast(now, *cast);
+    state_.work.claims_changed();
+  } else if (const auto* head = std::get_if<HeadMessage>(&message)) {
+    offers.head().on_head(now, node, *head);
   } else {
     return false;
   }
@@ -222,36 +215,24 @@ bool Swarm::handle_offers(TimePoint now, SessionId session, const NodeId& node,
 void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
                    const SessionMessage& message) {
   if (handle_offers(now, session, node, message)) return;
-  if (const auto* relay = std::get_if<RelayMessage>(&message)) {
-    if (bans_.is_banned(now, node) || blob().is_ended()) return;
-    hint_size(now, relay->size);
-    control_.relay_handler.on_relay(now, session, node, *relay);
-  } else if (const auto* have = std::get_if<HaveMessage>(&message)) {
-    pull_.tracker.on_have(now, session, node, have->chunks);
-    relay_.offers.on_have(node, have->chunks);
+  if (const auto* have = std::get_if<HaveMessage>(&message)) {
+    pull_.tracker.on_have(session, node, have->chunks);
+    pieces_.offers.on_have(now, node, have->chunks);
   } else if (const auto* request = std::get_if<RequestMessage>(&message)) {
     pull_.server.on_request(now, session, node, *request);
-  } else if (const auto* relay_vouch = std::get_if<RelayVouchMessage>(&message)) {
-    control_.mismatches.on_relay_vouch(now, node, *relay_vouch);
   } else if (const auto* crec = std::get_if<CrecMessage>(&message)) {
     on_crec(now, session, node, *crec);
   } else if (const auto* open = std::get_if<OpenMessage>(&message)) {
     on_open(now, session, node, *open);
   } else if (const auto* state = std::get_if<StateMessage>(&message)) {
     count_peer(now, pull_.tracker.on_state(now, session, node, *state));
-  } else if (const auto* head = std::get_if<HeadMessage>(&message)) {
-    if (!relay_.head.is_wanted(now, node, *head)) return;
-    hint_size(now, head->size);
-    if (!relay_.head.accept(now, node, *head)) return;
-    relay_.forwarder.forward_head(now);
-    relay_.head.release_to_readers();
   } else if (const auto* vouch = std::get_if<VouchMessage>(&message)) {
     pull_.responses.on_vouch(session, *vouch);
   } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
     pull_.responses.on_reject(now, session, node, *reject);
-    relay_.offers.peers_changed();
+    pieces_.offers.peers_changed();
   } else if (const auto* busy = std::get_if<BusyMessage>(&message)) {
-    on_busy(now, session, node, *busy);
+    pull_.responses.on_busy(now, session, node, *busy);
   } else if (std::holds_alternative<GetMidstatesMessage>(message)) {
     pull_.server.on_get_midstates(session, node);
   } else if (const auto* midstates = std::get_if<MidstatesMessage>(&message)) {
@@ -260,91 +241,53 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     proof_.prover.on_follow(session, node, *follow);
   } else if (const auto* reached = std::get_if<ReachedMessage>(&message)) {
     control_.proofs.on_reached(now, session, node, *reached);
-  } else if (const auto* lost = std::get_if<LostMessage>(&message)) {
-    relay_.multicast.on_lost(now, node, *lost);
   } else if (const auto* ranges = std::get_if<WantRangesMessage>(&message)) {
-    on_ranges(now, node, *ranges);
+    on_ranges(node, ranges_of(*ranges));
   } else if (std::holds_alternative<CloseMessage>(message)) {
     state_.candidates.forget_ranges(node);
     pull_.connector.closed(now, session, node);
-    relay_.offers.peers_changed();
+    pieces_.offers.peers_changed();
   }
 }
 
-void Swarm::on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message) {
-  state_.candidates.apply_ranges(node, message);
-  if (state_.candidates.partial().has_slice_readers()) {
-    pull_.haves.hurry();
-    state_.peers.widen();
-  }
+void Swarm::on_ranges(const NodeId& node, const PartialWanters::Statement& statement) {
+  state_.candidates.apply_ranges(node, statement);
+  if (state_.candidates.partial().has_slice_readers()) state_.peers.widen();
   state_.readers.set_crowd_in_order(state_.candidates.partial().do_all_read_in_order());
-  state_.fetches.window().forget(now, node);
-  relay_.forwarder.serve_joiners(now);
-}
-
-// Other nodes wait for the chunks that this one has leased, so it does not stay away for long.
-void Swarm::on_busy(TimePoint now, SessionId session, const NodeId& node, BusyMessage message) {
-  const SwarmPeer* peer = state_.peers.find(node);
-  if (peer != nullptr && peer->all && relay_.seeding.uses_leases())
-    message.retry_ms = std::min(message.retry_ms, short_retry_ms);
-  pull_.responses.on_busy(now, session, node, message);
 }
 
 void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
                     const OpenMessage& message) {
-  pull_.ranges.repeat_to(node);
   const SwarmPeer* peer = pull_.connector.on_open(now, session, node, message);
   if (peer != nullptr) pull_.tracker.replace_state(now, *peer, message.size, message.have);
   count_peer(now, peer);
-  relay_.forwarder.serve_joiners(now);  // a small blob would be complete before the next tick
 }
 
 void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
   if (peer == nullptr) return;
   if (peer->size && !peer->banned) hint_size(now, *peer->size);
-  state_.suppliers.update(now);
-  pull_.tracker.count(now, *peer);
-  relay_.offers.peer_ready(peer->node);
+  pull_.tracker.count(*peer);
+  pieces_.offers.peer_ready(now, *peer);
   if (blob().is_provisional()) proof_.prover.choose_leader(now);  // it may be here before a tick
 }
 
 void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
                     const CrecMessage& message) {
-  // A relayed attestation may be the first news of the size.
-  if (message.next && !blob().is_ended()) hint_size(now, message.size);
-  if (blob().size() != message.size) return;
-  if (relay_.offers.on_crec(now, session, node, message)) return;
-  if (!message.next) return pull_.responses.on_crec(now, session, node, message);
-  relay_.relief.note_signer(now, message.signer);
-  if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
-  proof_.verifier.link_arrived();
+  if (blob().size() == message.size && !pieces_.offers.on_crec(now, session, node, message))
+    pull_.responses.on_crec(now, session, node, message);
 }
 
 std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
                                                  const BlockFrame& frame) {
   std::optional<BlockBuffer> place;
-  from_peers_.add(now, frame.length);
-  if (frame.relayed && blob().uses_offers()) {
-    origin_.requests.window().relayed(now, frame.length);
-    relay_.timer.stripe_seen(now);
-    place = relay_.offers.receiver().on_frame(now, session, frame);
-  } else if (frame.relayed) {
-    origin_.requests.window().relayed(now, frame.length);
-    if (session == group_session) relay_.multicast.frame_heard(now);
-    place = relay_.stripes.on_relayed(now, session, frame);
+  if (frame.relayed) {
+    place = pieces_.offers.on_frame(now, session, frame);
+    if (place) origin_.requests.window().relayed(now, frame.length);
   } else if (Download* download = state_.assembler.find(session, frame.chunk)) {
-    const bool is_last = download->received.count() + 1 == download->received.size();
-    if (is_last && state_.assembler.downloads().all().size() > 1)
-      relay_.border.chunk_arrived(now, session, frame.chunk);
+    state_.peer_cells.heard(now, download->node);
     place = pull_.responses.on_block(now, session, frame, *download);
-  } else if (pull_.blocks.frame_received(now, session, frame)) {
-    place = relay_.stripes.on_requested(now, session, frame);
-  } else {
-    place = relay_.stripes.on_repair(now, session, frame);
   }
-  if (!place) return std::nullopt;
-  state_.progress.add_received(now, frame.length);
-  place->is_near_end = state_.progress.is_near_end();
+  if (place) state_.progress.add_received(now, frame.length);
   return place;
 }
 
@@ -375,16 +318,13 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
   if (verdict == ChunkVerdict::store_failed) {
     control_.lifecycle.fail(now, SwarmError::store_failed);
   } else if (verdict == ChunkVerdict::contradiction) {
-    control_.mismatches.attestation_contradicts(now, chunk, source, *download);
-    if (source == relay_source && blob().uses_offers()) relay_.offers.receiver().discard(chunk);
+    control_.mismatches.attestation_contradicts(now, chunk, *download);
+    if (source == piece_source) pieces_.offers.receiver().discard(chunk);
     origin_.extents.refetch_skipped(now);
-  } else if (verdict == ChunkVerdict::mismatch && source == relay_source && blob().uses_offers()) {
+  } else if (verdict == ChunkVerdict::mismatch && source == piece_source) {
     control_.mismatches.count_failure();
-    relay_.offers.chunk_failed(now, chunk, std::move(*download), blocks);
+    pieces_.offers.chunk_failed(now, chunk, std::move(*download), blocks);
     return origin_.extents.refetch_skipped(now);
-  } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
-    control_.mismatches.relayed_chunk_failed(now, chunk, *download, blocks);
-    origin_.extents.refetch_skipped(now);
   } else if (verdict == ChunkVerdict::mismatch) {
     control_.mismatches.pulled_chunk_failed(now, chunk, source, *download, blocks);
   } else {
@@ -394,19 +334,17 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
 }
 
 void Swarm::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
-  origin_.publisher.bytes_fetched(now, fetch, chunk, filled);
-  if (const std::uint32_t added = relay_.offers.publisher().bytes_fetched(fetch, chunk, filled))
+  if (const std::uint32_t added = pieces_.offers.publisher().bytes_fetched(fetch, chunk, filled))
     state_.progress.add_received(now, added);
 }
 
-void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
-  if (state_.fetches.find_running(fetch) != nullptr && relay_.head.sign(hash))
-    relay_.forwarder.forward_head(now);
+void Swarm::head_hashed(FetchId fetch, const ChunkHash& hash) {
+  if (state_.fetches.find_running(fetch) != nullptr) pieces_.offers.head().sign(hash);
 }
 
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
   const bool is_not_found = control_.fetch_handler.on_end(now, fetch, end);
-  const bool has_new_holders = widen_reach(now) && state_.candidates.has_holders();
+  const bool has_new_holders = open_fence(now) && state_.candidates.has_holders();
   if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer() &&
       !state_.candidates.is_holder_due_back(now, node_.tuning().peers.reconnect_after))
     control_.lifecycle.fail(now, SwarmError::not_found);
@@ -438,7 +376,7 @@ void Swarm::handle_timeout(TimePoint now) {
   }
   if (tick_at_ <= now && state_.progress.is_active()) {
     const Duration period = std::min(tuning_.tick_period, state_.progress.beat() / 2);
-    const bool is_link_fast = relay_.topology.stripe_bytes() > block_bytes;
+    const bool is_link_fast = period < tuning_.tick_period;
     tick_at_ = is_link_fast ? node_.shared_wake_up(now, period) : now + period;
     tick(now);
   }
@@ -447,35 +385,25 @@ void Swarm::handle_timeout(TimePoint now) {
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
   const auto next =
-      earliest(earliest(earliest(pull_.haves.deadline(), relay_.offers.deadline()),
+      earliest(earliest(earliest(pull_.haves.deadline(), pieces_.offers.deadline()),
                         proof_.prover.deadline()),
                earliest(earliest(close_at_, abandoned_at_), earliest(paused_at_, prefetch_at_)));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 
 void Swarm::tick(TimePoint now) {
-  // One blob among many says too little about whether this node is slow. Older nodes report that.
-  reports_link_ = reports_link_ || blob().is_provisional() ||
-                  (state_.candidates.board().has_waves() && waves_.has_several_downloads());
-  state_.held.report_received(reports_link_ ? waves_.received_bytes() - link_bytes_before_
-                                            : state_.progress.received_bytes());
-  state_.readers.tick();
+  // One segment among many says too little about whether this node is slow.
+  state_.held.report_received(blob().is_provisional() ? link_.received_bytes() - link_bytes_before_
+                                                      : state_.progress.received_bytes());
   if (now - state_.progress.last() >= state_.progress.beat()) state_.readers.stalled();
-  pull_.tracker.mark_laggards();
-  pull_.haves.flush_wide(now);
-  pull_.haves.broadcast_due(now);
   if (holders_at_ <= now) {
     holders_at_ = now + tuning_.holders_period;
     state_.candidates.refresh_holders();
   }
-  const bool fetches_slices = state_.readers.are_slicing() && state_.fetches.is_fetching();
-  relay_.timer.set_link_shared(downlink_.is_shared(now, from_peers_) || fetches_slices);
   pull_.responses.expire(now);
   proof_.verifier.stop_awaiting_links();
-  control_.supervisor.tick(now);
-  relay_.offers.tick(now);
-  if (blob().uses_offers() && now - blob().began() >= tuning_.holders_period)
-    state_.peers.widen_if_few();
+  pieces_.offers.tick(now);
+  if (now - blob().began() >= tuning_.holders_period) state_.peers.widen_if_few();
   proof_.prover.choose_leader(now);
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
@@ -488,26 +416,19 @@ void Swarm::tick(TimePoint now) {
     for (const auto& [id, reader] : state_.readers.all()) state_.readers.restart_wait(now, id);
     return;
   }
-  relay_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
-  const bool is_behind =
-      state_.candidates.is_following() || state_.candidates.board().own().is_slow;
-  relay_.sources.set_link_full(is_behind && waves_.is_link_full(now));
+  pieces_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
+  pieces_.sources.set_link_full(state_.candidates.board().own().is_slow && link_.is_link_full(now));
   origin_.slow_holders.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() && state_.readers.has_transient_window())
     state_.progress.restart(now);
   // The reader goes on in an ordinary swarm, which can also turn to the origin.
-  if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
-      (relay_.sources.are_holders_slow() ||
+  if (is_transient(blob().key()) && !pieces_.sources.do_holders_serve(now) &&
+      (pieces_.sources.are_holders_slow() ||
        state_.readers.has_waited(now, tuning_.transient_patience)))
     return control_.lifecycle.fail(now, SwarmError::not_found);
-  // A node that has no session with a holder gets the list from its other peers.
-  if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
-    proof_.list.request_from_next_peer(now);
-  origin_.probe.tick(now);
-  if (relay_.multicast.is_heard(now)) relay_.multicast_receiver.request_room_if_late(now);
   origin_.bypass.serve_all(now);
-  pull_.connector.replace_worst(now);
+  pull_.connector.drop_silent(now);
   if (blob().is_ended()) return;
   if (const auto error = control_.failures.check_progress(now))
     control_.lifecycle.fail(now, *error);
@@ -529,24 +450,22 @@ void Swarm::advance(TimePoint now) {
   if (blob().is_ended()) return;
   // After a digest mismatch the origin may be what is wrong, and the holders have proven their
   // copy.
-  if (blob().is_recovering()) relay_.sources.set_holders_slow(false);
-  relay_.forwarder.resume_if_drained(now);
+  if (blob().is_recovering()) pieces_.sources.set_holders_slow(false);
   if (!blob().is_proven()) start_transfers(now);
-  if (!blob().is_ended()) relay_.offers.advance(now, is_downloading(now));
-  if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
+  if (!blob().is_ended()) pieces_.offers.advance(now, is_downloading(now));
+  if (!blob().is_ended()) request_chunks(now);
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
 }
 
 bool Swarm::is_waiting() const {
   if (blob().is_ended() || blob().is_proven()) return false;
   return state_.work.has_woken_peers() || state_.upstream.is_queued() ||
-         state_.readers.has_lazy() || origin_.extents.is_waiting() || relay_.offers.is_waiting();
+         state_.readers.has_lazy() || origin_.extents.is_waiting() || pieces_.offers.is_waiting();
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {
-  if (origin_.probe.blocks_claims(now) || origin_.handover.blocks_claims() ||
-      origin_.yield.blocks_claims())
-    return 0;
+  // A second fetcher would only compete with a multicast for the same links.
+  if (origin_.yield.blocks_claims() || pieces_.offers.is_listening()) return 0;
   return origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
 }
 
@@ -557,48 +476,49 @@ void Swarm::update_demand(TimePoint now) {
   origin_.demand.update(now, is_admitted ? extents : 0);
 }
 
-bool Swarm::widen_reach(TimePoint now) {
-  if (!state_.candidates.can_widen_reach() || blob().is_ended() || state_.readers.empty())
+bool Swarm::open_fence(TimePoint now) {
+  CandidateSet& candidates = state_.candidates;
+  if (!candidates.is_fenced() || blob().is_ended() || state_.readers.empty()) return false;
+  if ((blob().size() && !state_.readers.is_any_blocked()) || pieces_.sources.do_holders_serve(now))
     return false;
-  if (blob().size() && !state_.readers.is_any_blocked()) return false;
-  if (!relay_.border.must_widen(now, relay_.sources.have_holders_failed(now))) return false;
-  if (state_.candidates.has_unreached_holders()) state_.progress.restart(now);
-  state_.candidates.widen_reach();
-  state_.held.set_scope(now, state_.candidates.zones().origin_scope());
+  const SwarmTuning::Zones& tuning = node_.tuning().zones;
+  const bool is_origin_silent =
+      !state_.upstream.is_queued() && now - state_.progress.last() >= tuning.origin_silence_max;
+  if (!state_.upstream.is_denied() && state_.upstream.failures() < tuning.origin_failures_max &&
+      !(is_origin_silent && candidates.has_unreached_holders()))
+    return false;
+  if (candidates.has_unreached_holders()) state_.progress.restart(now);
+  candidates.open_fence();
+  for (const auto& [node, peer] : state_.peers.all()) state_.peers.set_in_reach(node, true);
+  pieces_.offers.peers_changed();
+  state_.held.set_scope(now, candidates.origin_scope());
   return true;
 }
 
-// A lazy reader's own chunk goes before the parts of extents, and those before pulls.
+// A lazy reader's own chunk goes before the parts of extents.
 void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
-  widen_reach(now);
-  pull_.connector.apply_reach(now);
+  open_fence(now);
   if (blob().is_provisional()) control_.segment.advance(now);
   if (state_.readers.are_slicing() && !state_.candidates.has_holders() &&
       origin_.requests.window().has_quota(now))
     state_.readers.requests_are_scarce();
-  state_.candidates.set_own_partial(state_.readers.are_partial());
   if (state_.readers.are_slicing() && !state_.candidates.partial().empty()) state_.peers.widen();
-  pull_.ranges.announce();
   origin_.extents.start_feed(now);
   const bool has_readers = !state_.readers.empty();
-  if (has_readers && pull_.connector.take_fill_due())
-    pull_.connector.fill(now, relay_.seeding.spares_holders(now));
-  if (state_.work.take_roles_changed()) {
-    state_.suppliers.update(now);
-    origin_.handover.update(now);
-    if (state_.candidates.is_following()) waves_.follows(now);
-  }
+  if (has_readers && pull_.connector.take_fill_due()) pull_.connector.fill(now);
   origin_.link_probe.advance(now);
   origin_.yield.advance(now);
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().may_offer() && state_.arriving.failures().empty()) {
-    state_.work.forget_woken_peers();
-  } else if (blob().is_file_open()) {
-    pull_.pulls.run(now, is_downloading(now));
-  }
+}
+
+void Swarm::request_chunks(TimePoint now) {
+  if (!blob().is_file_open() || blob().is_proven() || !pieces_.offers.uses_requests())
+    return state_.work.forget_woken_peers();
+  pull_.pulls.run(now, is_downloading(now));
+  pieces_.offers.advance(now, is_downloading(now));  // what is requested is no longer needed
 }
 
 bool Swarm::is_downloading(TimePoint now) const {
@@ -606,12 +526,11 @@ bool Swarm::is_downloading(TimePoint now) const {
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {
-  return is_fully_received(blob()) && !blob().is_committed() ? std::nullopt : close_at_;
+  return blob().is_received() && !blob().is_committed() ? std::nullopt : close_at_;
 }
 
 Duration Swarm::linger() const {
-  return blob().is_provisional() && is_fully_received(blob()) ? tuning_.segment_linger
-                                                              : tuning_.linger;
+  return blob().is_provisional() && blob().is_received() ? tuning_.segment_linger : tuning_.linger;
 }
 
 // The cache serves a segment only under its digest, which the peers of this swarm do not know.
@@ -628,9 +547,8 @@ std::optional<TimePoint> Swarm::starving_since(TimePoint now) const {
   return since && now - *since >= tuning_.starving_after ? since : std::nullopt;
 }
 
-void Swarm::report(TimePoint now, NodeActivity& activity) const {
+void Swarm::report(NodeActivity& activity) const {
   if (state_.readers.empty() || blob().is_proven() || blob().is_ended()) return;
-  ++activity.downloads;
   if (state_.readers.are_partial()) {
     activity.reads_ranges = true;
     return;
@@ -639,15 +557,8 @@ void Swarm::report(TimePoint now, NodeActivity& activity) const {
   const auto delivers = [](const auto& entry) {
     return entry.second.has_bytes && !entry.second.canceled;
   };
-  if (std::ranges::any_of(state_.fetches.all(), delivers)) {
-    activity.is_fetching = true;
-    if (state_.peers.ready_count() > 0) activity.fetches_for_others = true;
-  }
-  state_.suppliers.report_lag(activity);
-  if (blob().is_provisional() && state_.candidates.board().has_waves() &&
-      (state_.candidates.is_following() ||
-       !relay_.timer.saw_stripe_within(now, now - blob().began())))
-    state_.suppliers.report_pulled_segment(activity);
+  if (state_.peers.ready_count() > 0 && std::ranges::any_of(state_.fetches.all(), delivers))
+    activity.fetches_for_others = true;
 }
 
 bool Swarm::is_chunk_near(TimePoint now, ChunkIndex chunk) const {
@@ -658,7 +569,7 @@ bool Swarm::is_chunk_near(TimePoint now, ChunkIndex chunk) const {
            index < (fetch.is_leased ? fetch.end : fetch.next + 1);
   };
   return blob().has(chunk) || state_.upstream.lacks_ranges() ||
-         relay_.sources.any_peer_has(now, chunk) ||
+         pieces_.sources.any_peer_has(now, chunk) ||
          origin_.requests.is_fetched_elsewhere(now, to_value(chunk)) ||
          std::ranges::any_of(state_.fetches.all(), brings_it);
 }
@@ -670,8 +581,8 @@ SwarmStatus Swarm::status() const {
           .peers = state_.peers.ready_count(),
           .readers = state_.readers.all().size(),
           .proven = blob().is_proven(),
-          .is_under_way = !blob().is_committed() &&
-                          (state_.progress.is_under_way() || is_fully_received(blob()))};
+          .is_under_way =
+              !blob().is_committed() && (state_.progress.is_under_way() || blob().is_received())};
 }
 
 void Swarm::check_invariants() const {
@@ -679,8 +590,7 @@ void Swarm::check_invariants() const {
   state_.peers.check_invariants();
   state_.held.check_invariants();
   state_.assembler.check_invariants();
-  state_.relays.check_invariants();
-  relay_.offers.check_invariants();
+  pieces_.offers.check_invariants();
   proof_.verifier.check_invariants();
 }
 

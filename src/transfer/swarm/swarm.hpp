@@ -50,17 +50,15 @@ class Swarm {
   void close(TimePoint now) { control_.lifecycle.close(now, false); }
 
   // Cluster and claims.
-  void members_changed() { state_.candidates.members_changed(); }
-  void member_gone(TimePoint now, const NodeId& node) {
-    pull_.connector.member_gone(now, node);
-    relay_.offers.peers_changed();
+  void members_changed() { state_.work.want_peers(); }
+  void member_gone(const NodeId& node) {
+    pull_.connector.member_gone(node);
+    pieces_.offers.peers_changed();
   }
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
-    origin_.handover.update(now);
     state_.held.note_grant(extent, attempt);
-    if (origin_.handover.blocks_claims()) return state_.held.decline(now, extent);
     origin_.extents.granted(now, extent);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
@@ -76,9 +74,7 @@ class Swarm {
   void dial_failed(TimePoint now, const NodeId& node) { pull_.connector.dial_failed(now, node); }
   /// The session with this node has a free request slot again.
   void wake_peer(const NodeId& node) { state_.work.wake_peer(node); }
-  /// Retries the stripes that no hop could take.
-  void resume_relays(TimePoint now) { relay_.forwarder.resume(now); }
-  /// Ignores CANCEL and HEAR, which concern the session and not a swarm.
+  /// Ignores CANCEL, which concerns the session and not a swarm.
   void handle(TimePoint now, SessionId session, const NodeId& node, const SessionMessage& message);
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame);
@@ -88,7 +84,7 @@ class Swarm {
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
                       std::span<const ChunkHash> blocks);
   void fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled);
-  void head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash);
+  void head_hashed(FetchId fetch, const ChunkHash& hash);
   void fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end);
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest) {
@@ -123,7 +119,7 @@ class Swarm {
   /// See Exchange::is_chunk_near.
   [[nodiscard]] bool is_chunk_near(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] SwarmStatus status() const;
-  void report(TimePoint now, NodeActivity& activity) const;
+  void report(NodeActivity& activity) const;
   void check_invariants() const;
 
  private:
@@ -131,8 +127,7 @@ class Swarm {
   bool handle_offers(TimePoint now, SessionId session, const NodeId& node,
                      const SessionMessage& message);
   void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
-  void on_busy(TimePoint now, SessionId session, const NodeId& node, BusyMessage message);
-  void on_ranges(TimePoint now, const NodeId& node, const WantRangesMessage& message);
+  void on_ranges(const NodeId& node, const PartialWanters::Statement& statement);
   void count_peer(TimePoint now, const SwarmPeer* peer);
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
@@ -142,27 +137,26 @@ class Swarm {
   [[nodiscard]] Duration linger() const;
   /// True if other nodes, whose tokens may have expired too, depend on this node's response.
   [[nodiscard]] bool is_response_shared() const {
-    return needs_one_request_ && relay_.sources.wanter_count() > 0;
+    return needs_one_request_ && pieces_.sources.wanter_count() > 0;
   }
   void start_transfers(TimePoint now);
+  void request_chunks(TimePoint now);
   [[nodiscard]] bool is_downloading(TimePoint now) const;
-  /// Turns to other zones if the sources within reach have failed. Returns true if it does.
-  bool widen_reach(TimePoint now);
+  /// Turns to other zones if this one is fenced, and its holders and the origin have failed.
+  /// Returns true if it does.
+  bool open_fence(TimePoint now);
   /// How many extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);
 
   const LocalNode& node_;
   const SwarmTuning::Timers& tuning_;
-  const PeerBans& bans_;
   const Downlink& downlink_;
-  WaveKeeper& waves_;
+  LinkKeeper& link_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};
-  RecentRate from_peers_;
-  bool reports_link_ = false;  ///< its WANT counts the bytes of all swarms
-  const std::uint64_t link_bytes_before_ = waves_.received_bytes();
+  const std::uint64_t link_bytes_before_ = link_.received_bytes();
   std::optional<TimePoint> close_at_;
   std::optional<TimePoint> paused_at_;    ///< when the sparse readers count as gone
   std::optional<TimePoint> prefetch_at_;  ///< when a waiting prefetch is considered again
@@ -173,7 +167,7 @@ class Swarm {
   bool expects_ranges_ = false;
   StateLayer state_;
   ProofLayer proof_;
-  RelayLayer relay_;
+  PieceLayer pieces_;
   OriginLayer origin_;
   PullLayer pull_;
   ControlLayer control_;

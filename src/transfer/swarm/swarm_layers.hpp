@@ -5,14 +5,10 @@
 #pragma once
 
 #include "transfer/exchange_context.hpp"
-#include "transfer/multicast/fetcher_probe.hpp"
-#include "transfer/multicast/multicast_channel.hpp"
-#include "transfer/multicast/multicast_receiver.hpp"
 #include "transfer/offers/swarm_offers.hpp"
 #include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/extent_fetcher.hpp"
 #include "transfer/origin/fetch_handler.hpp"
-#include "transfer/origin/fetch_publisher.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/fetch_yield.hpp"
 #include "transfer/origin/held_claims.hpp"
@@ -28,28 +24,13 @@
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/peers/peer_tracker.hpp"
-#include "transfer/peers/range_announcer.hpp"
 #include "transfer/precedence/layer_prefetch.hpp"
 #include "transfer/precedence/prefetch_pause.hpp"
-#include "transfer/pull/block_gatherer.hpp"
-#include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/pull/chunk_selector.hpp"
 #include "transfer/pull/pull_scheduler.hpp"
 #include "transfer/pull/request_server.hpp"
 #include "transfer/pull/response_handler.hpp"
-#include "transfer/pull/seed_striper.hpp"
-#include "transfer/pull/seeding_policy.hpp"
-#include "transfer/relay/head_attestation.hpp"
-#include "transfer/relay/relay_forwarder.hpp"
-#include "transfer/relay/relay_handler.hpp"
-#include "transfer/relay/relay_supervisor.hpp"
-#include "transfer/relay/relay_table.hpp"
-#include "transfer/relay/relay_timer.hpp"
-#include "transfer/relay/relay_topology.hpp"
-#include "transfer/relay/repair_scheduler.hpp"
-#include "transfer/relay/stripe_receiver.hpp"
-#include "transfer/relay/vouch_queue.hpp"
 #include "transfer/swarm/blob_lifecycle.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/chunk_intake.hpp"
@@ -60,12 +41,10 @@
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/blob_prover.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
+#include "transfer/verify/head_attestation.hpp"
 #include "transfer/verify/midstate_list.hpp"
 #include "transfer/verify/mismatch_handler.hpp"
 #include "transfer/verify/proof_supervisor.hpp"
-#include "transfer/verify/stripe_evidence.hpp"
-#include "transfer/waves/fetch_handover.hpp"
-#include "transfer/waves/supplier_choice.hpp"
 
 namespace waggle::transfer {
 
@@ -85,10 +64,8 @@ struct StateLayer {
   ChunkAssembler assembler;
   TransferProgress progress;
   ArrivingChunks arriving;
-  RelayTable relays;
   PrefetchPause pause;
   LayerPrefetch prefetch;
-  SupplierChoice suppliers;
 };
 
 /// Verification of chunks and of the whole blob, and blame.
@@ -96,59 +73,39 @@ struct ProofLayer {
   ProofLayer(ExchangeContext& context, StateLayer& state);
 
   BlameLedger blame;
-  StripeEvidence evidence;
   MidstateList list;
   BlobProver prover;
   ChunkVerifier verifier;
 };
 
-/// Forwarding, receiving and repairing stripes, on sessions and by multicast; or offers instead.
-struct RelayLayer {
-  RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
+/// The pieces that peers offer and take, and what else they can supply.
+struct PieceLayer {
+  PieceLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
 
-  MulticastChannel multicast;
-  RelayTimer timer;
-  FeederRelief relief;
-  ZoneBorder border;
   ChunkSources sources;
-  RelayTopology topology;
-  HeadAttestation head;
-  VouchQueue vouches;
-  RelayForwarder forwarder;
-  MulticastReceiver multicast_receiver;
-  SeedingPolicy seeding;
-  RepairScheduler repairs;
-  StripeReceiver stripes;
   SwarmOffers offers;
 };
 
 /// Fetching from the origin.
 struct OriginLayer {
-  OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay);
+  OriginLayer(ExchangeContext& context, StateLayer& state, PieceLayer& pieces);
 
   OriginRequests requests;
   ExtentFetcher extents;
   ReaderBypass bypass;
   SlowHolders slow_holders;
-  FetcherProbe probe;
   ClaimDemand demand;
-  FetchPublisher publisher;
-  FetchHandover handover;
   FetchYield yield;
   LinkProbe link_probe;
 };
 
 /// Peers, and requests to and from them.
 struct PullLayer {
-  PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, RelayLayer& relay);
+  PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, PieceLayer& pieces);
 
-  RangeAnnouncer ranges;
   HaveBatcher haves;
-  BlockRequests blocks;
   PeerConnector connector;
   PeerTracker tracker;
-  SeedStriper striper;
-  BlockGatherer gatherer;
   ChunkSelector selector;
   PullScheduler pulls;
   ResponseHandler responses;
@@ -157,11 +114,9 @@ struct PullLayer {
 
 /// Handlers of the inputs whose effects reach across the lower layers.
 struct ControlLayer {
-  ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, RelayLayer& relay,
+  ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, PieceLayer& pieces,
                OriginLayer& origin, PullLayer& pull);
 
-  RelayHandler relay_handler;
-  RelaySupervisor supervisor;
   MismatchHandler mismatches;
   BlobLifecycle lifecycle;
   SegmentStart segment;

@@ -16,7 +16,7 @@ namespace waggle::transfer {
 struct SwarmTuning {
   /// Swarm's own timers.
   struct Timers {
-    /// Between rounds of timeouts and repairs while a swarm is active; at most half a beat.
+    /// Between rounds of timeouts while a swarm is active; at most half a beat.
     Duration tick_period = std::chrono::milliseconds(100);
     /// Between look-ups in the index, which may have learned of more holders.
     Duration holders_period = std::chrono::milliseconds(200);
@@ -36,26 +36,16 @@ struct SwarmTuning {
     Duration read_ahead_time = std::chrono::milliseconds(500);
   } timers{};
 
-  /// TransferProgress. The beat is the unit of the relay's and the puller's waits: the time in
+  /// TransferProgress. The beat is the unit of waits that shrink on faster links: the time in
   /// which `bytes` of the blob arrive.
   struct Beat {
-    /// More than the queues on a stripe's way hold.
+    /// More than the queues on a piece's way hold.
     std::uint64_t bytes = 12 * limits::MiB;
     /// A busy machine may not run a thread for a good part of this time.
     Duration min = std::chrono::milliseconds(50);
     /// The beat up to 100 Mb/s, and before the rate is known.
     Duration max = std::chrono::seconds(1);
   } beat{};
-
-  /// RelayTopology: the width of the stripes that start at this node.
-  struct Stripes {
-    /// A stripe holds what the uplink sends in this time. Its forwarder queues three copies.
-    Duration time = std::chrono::milliseconds(10);
-    /// A blob has at least so many, so that the last one's way through its tree is short,
-    std::uint64_t per_blob_min = 512;
-    /// unless they would then leave in less than this time.
-    Duration time_min = std::chrono::milliseconds(2);
-  } stripes{};
 
   /// FailureDetector.
   struct GiveUp {
@@ -88,14 +78,14 @@ struct SwarmTuning {
     std::uint64_t sequential_bytes = 8 * limits::MiB;
     /// Until then, so many times what they have continued is fetched ahead of them.
     std::uint64_t read_ahead_factor = 8;
-    /// How far ahead chunks are wanted while all nodes read in order. The relay needs that many
-    /// under way.
+    /// How far ahead chunks are wanted while all nodes read in order. They then want the same
+    /// chunks at the same time.
     std::uint64_t crowd_window_bytes = 8 * limits::MiB;
     /// Playback windows that the picker considers; each costs a scan.
     std::size_t windows_max = 16;
   } readers{};
 
-  /// ChunkPicker and PlaybackWindow.
+  /// PlaybackWindow.
   struct Picker {
     /// Chunks at a reader's position that are pulled strictly in order.
     std::uint32_t urgent_chunks = 2;
@@ -103,11 +93,6 @@ struct SwarmTuning {
     std::uint32_t window_chunks_min = 8;
     /// The part ahead of a reader that is pulled before the rest of the blob.
     std::uint64_t window_bytes = 16 * limits::MiB;
-    /// Nodes, on average, that ask a scarce seeder for an urgent chunk.
-    double urgent_askers = 1;
-    /// The share of requests to a scarce seeder that go to the window. Nodes that all ask in the
-    /// same order have nothing to give each other.
-    double window_share = 0.1;
   } picker{};
 
   /// CandidateSet.
@@ -120,50 +105,26 @@ struct SwarmTuning {
     std::uint32_t dial_doublings_max = 6;
     /// An unreachable candidate is still tried this often.
     Duration dial_backoff_max = std::chrono::seconds(60);
-    /// One registrar's report that a node is slow holds this long; the other two may not know yet.
-    Duration slow_for = std::chrono::milliseconds(2500);
-    /// With more wanters per holder the holders' uplinks are the bottleneck.
-    std::size_t wanters_per_scarce_holder = 2;
   } candidates{};
 
   /// PeerSet, PeerConnector and PeerTracker.
   struct Peers {
-    /// On both limits of peers among readers of slices, where few nodes have any one chunk.
-    std::size_t slices_factor = 4;
-    /// The same for a swarm that uses offers. It doubles among readers of slices.
-    std::size_t offers_factor = 3;
-    /// Of the median rate: a slower peer gets one chunk at a time and is replaced first.
+    /// Of the median rate: a slower peer gets one chunk at a time.
     double slow_share = 0.25;
-    /// With more partial peers per complete one, seeders should send each chunk once.
-    std::size_t partial_per_scarce_seeder = 2;
     /// A peer that does not answer a dial or an OPEN makes room for another.
     Duration opening_timeout = std::chrono::seconds(5);
-    /// Between replacements of the slowest peer; the new one needs time to show its rate.
-    Duration replace_period = std::chrono::seconds(5);
     /// Before a peer whose session ended is dialled again.
     Duration reconnect_after = std::chrono::seconds(1);
     /// Before a peer that had no room is asked again.
     Duration overloaded_for = std::chrono::seconds(5);
-    /// Before a peer that timed out, was too slow or closed the swarm is tried again.
+    /// Before a peer that timed out or closed the swarm is tried again.
     Duration suspended_for = std::chrono::seconds(30);
     /// One peer in so many is from another zone, so that no zone is an island.
     std::size_t other_zone_one_in = 4;
-    /// A peer with at most so many chunks has a blob that has just begun to come.
-    std::size_t young_blob_chunks = 8;
   } peers{};
 
-  /// ZoneBorder, ZoneProbe and RelayTopology.
+  /// Swarm::open_fence.
   struct Zones {
-    /// A stripe passes through at most so many further zones in a chain. More are halved.
-    std::size_t chain_max = 3;
-    /// A shorter download is not worth a probe.
-    Duration probe_after = std::chrono::milliseconds(200);
-    Duration probe_period = std::chrono::seconds(10);
-    /// A probe wins if it is so many times as fast as all other peers together.
-    std::uint64_t probe_factor = 3;
-    /// After so many wins in a row, other zones are used for `slow_for`.
-    std::uint32_t probe_wins = 3;
-    Duration slow_for = std::chrono::seconds(30);
     /// With `transfer.cross_zone: origin`, the origin counts as down after either of these.
     std::uint32_t origin_failures_max = 2;
     Duration origin_silence_max = std::chrono::seconds(4);
@@ -171,18 +132,9 @@ struct SwarmTuning {
 
   /// HaveBatcher.
   struct Haves {
-    /// HAVEs are collected this long into one message; those of relayed chunks, which all wanters
-    /// get anyway, for a fifth of a beat.
+    /// HAVEs are collected this long into one message.
     Duration delay = std::chrono::milliseconds(10);
-    /// They leave sooner if their chunks hold this much, because they move the fetch window.
-    std::uint64_t batch_bytes = 16 * limits::MiB;
-    /// Peers that hear at once of a chunk which only this node has.
-    std::size_t first_recipients = 2;
-    /// All other peers hear of it by then. On a slow link a chunk takes a second.
-    Duration broadcast_after = std::chrono::seconds(2);
-    /// Between checks whether a chunk that waits for the multicast group has left.
-    Duration multicast_retry = std::chrono::milliseconds(200);
-    /// The delay in a swarm that uses offers.
+    /// The same while no peer requests whole chunks.
     Duration beside_offers = std::chrono::seconds(1);
   } haves{};
 
@@ -196,13 +148,11 @@ struct SwarmTuning {
     std::uint64_t list_bytes_per_ms = 500'000;
     /// The longest wait for that list.
     Duration list_timeout_max = std::chrono::seconds(8);
-    /// A node that multicasts is not asked for a chunk that is younger; other peers will have it.
-    Duration spare_multicaster_for = std::chrono::seconds(1);
-    /// An attested chunk whose last stripe is younger is not fetched from the origin.
-    Duration stripe_gap_max = std::chrono::seconds(1);
+    /// An attested chunk whose last piece is younger is not fetched from the origin.
+    Duration piece_gap_max = std::chrono::seconds(1);
   } sources{};
 
-  /// ChunkSelector and BlockGatherer.
+  /// ChunkSelector.
   struct Pulls {
     /// The least depth for a complete peer. A partial peer's is 1: more peers will have its chunks.
     std::size_t seeder_pipeline_chunks = 2;
@@ -212,12 +162,6 @@ struct SwarmTuning {
     /// No further chunk is begun with so much unverified from the peer, or in all swarms.
     std::uint64_t peer_bytes_max = limits::reassembly_bytes_per_peer_max;
     std::uint64_t buffer_bytes_max = limits::download_buffer_bytes_max;
-    /// A download that a reader waits for and that is not half done by then is gathered instead.
-    Duration lagging_after = std::chrono::milliseconds(1500);
-    /// Smaller chunks come fast enough from one peer.
-    std::uint64_t gathered_chunk_bytes_min = 512 * limits::KiB;
-    /// A block of a gathered chunk is then also requested from a peer that is free.
-    Duration block_hedged_after = std::chrono::milliseconds(700);
     /// With at most so many chunks missing, all assigned, a second source for each is fair.
     std::size_t endgame_chunks_max = 16;
     /// A younger download gets no second source.
@@ -236,9 +180,6 @@ struct SwarmTuning {
     /// Unverified blocks of one chunk count as progress this long, so a trickle cannot stall a
     /// reader for ever.
     Duration block_credit = std::chrono::seconds(6);
-    /// The last chunks arrive side by side and nothing hides a delay, so the driver reads them at
-    /// once.
-    std::size_t last_chunks = 3;
   } downloads{};
 
   /// RateMeter and FlowMeter.
@@ -252,249 +193,14 @@ struct SwarmTuning {
     std::uint64_t sample_bytes = 4 * limits::MiB;
   } rates{};
 
-  /// RequestServer.
-  struct Serving {
-    /// A busy fetcher refers an asker to other peers if so many have the chunk.
-    std::uint32_t other_sources_min = 3;
-    /// Queued relay data from which a fetcher counts as busy.
-    Duration backlog_max = std::chrono::milliseconds(50);
-  } serving{};
-
-  /// SeedingPolicy, SeedStriper and BlockRequests.
-  struct Seeding {
-    /// Beside the block that is coming, as much is requested as arrives in this time.
-    Duration request_ahead = std::chrono::milliseconds(100);
-    /// For one block; long, because many nodes draw on the seeder.
-    Duration block_timeout = std::chrono::seconds(15);
-    /// The same if nothing has come from any peer for this long.
-    Duration quiet_block_timeout = std::chrono::seconds(4);
-    /// Timeouts in a row after which the peer is suspended.
-    std::uint32_t timeouts_max = 2;
-    /// Before the next node in line takes a block that another should have taken.
-    Duration takeover_step = std::chrono::seconds(6);
-    /// Without stripes for this long, every node takes what it lacks.
-    Duration silence_max = std::chrono::seconds(1);
-    /// The same before the first stripe.
-    Duration first_silence_max = std::chrono::seconds(2);
-    /// The registrars' second news, which shows who takes shares, has come by then.
-    Duration takers_known_after = std::chrono::milliseconds(150);
-    /// Nodes that began together know each other by then.
-    Duration rotation_known_after = std::chrono::milliseconds(300);
-    /// A blob with at least so many chunks starts with a random block.
-    std::uint32_t random_start_chunks_min = 64;
-    /// That block lies behind the first round of the rotation.
-    std::uint64_t random_start_offset = 2 * limits::MiB;
-    /// It is drawn from so many bytes that few nodes draw the same.
-    std::uint64_t random_start_bytes = 12 * limits::MiB;
-    /// Shares become whole chunks once stripes would be this wide,
-    std::uint32_t whole_from_bytes = 256 * limits::KiB;
-    /// and one chunk for each taker arrives in this time. Readers wait for such a round.
-    Duration whole_round_max = std::chrono::milliseconds(250);
-    /// The round must fit into the buffers, and the blob must have so many rounds.
-    std::uint64_t whole_round_bytes_max = 64 * limits::MiB;
-    std::size_t whole_rounds_min = 24;
-    /// Whole chunks are requested so many rounds ahead, or one beat if that is more.
-    std::size_t whole_rounds_ahead = 3;
-  } seeding{};
-
-  /// RelayTable, RelayForwarder and RelaySupervisor.
-  struct Relay {
-    /// An arriving chunk without a byte for this long, which no peer has, is dropped.
+  /// ArrivingChunks.
+  struct Pieces {
+    /// A chunk without a byte for this long gives way if memory is short.
     Duration abandoned_after = std::chrono::seconds(10);
-    /// A stored chunk is forwarded this long. What has not left by then is pulled.
-    Duration stored_for = std::chrono::seconds(1);
-    /// The same for one that this node has fetched and not sent yet. A fetcher's client finishes
-    /// each file first, so it begins the next one before the others do.
-    Duration unsent_for = std::chrono::seconds(3);
-    /// Nodes that join this soon after the first recipient get earlier chunks unasked; they would
-    /// all ask the fetcher.
-    Duration joiners_served_for = std::chrono::seconds(1);
-    /// Of stored chunks that are kept for such joiners.
-    std::uint64_t stored_bytes_max = 8 * limits::MiB;
-    /// Stored chunks in all, if a stripe still waits for its hop.
-    std::size_t stored_chunks_max = 64;
-    /// No further chunk begins to arrive while all swarms buffer this much; it is pulled later.
-    /// This holds the fetch window and one unfinished chunk for each of a fetcher's requests.
+    /// No further chunk begins to arrive while all swarms buffer this much. The rest of
+    /// Pulls::buffer_bytes_max is reserved for chunks that are requested whole.
     std::uint64_t buffer_bytes_max = 160 * limits::MiB;
-    /// Failed verifications of a relayed chunk after which it is only pulled whole.
-    unsigned failures_max = 4;
-  } relay{};
-
-  /// RelayTopology.
-  struct Topology {
-    /// Between dials of one hop.
-    Duration redial_after = std::chrono::seconds(1);
-    /// Hops dialled for one stripe, so that a node does not dial all wanters.
-    std::size_t dials_per_stripe_max = 2;
-    /// A stripe waits this long for its hop's session: a handshake on full links.
-    Duration dial_wait = std::chrono::milliseconds(200);
-    /// Queued data that is normal on an uplink. On a slow link it is one turn's stripes, which come
-    /// at once.
-    Duration backlog_usual = std::chrono::milliseconds(50);
-    /// The factor on tolerated backlogs in a large cluster, where reassigned work goes to the same
-    /// few nodes and they fall behind in turn.
-    int large_cluster_leeway = 4;
-    /// The size of the sample from which the least-backlogged hop is taken.
-    int hops_compared = 4;
-    /// A fetcher has learned by then that a node wants the blob.
-    Duration wanter_known_after = std::chrono::milliseconds(500);
-  } topology{};
-
-  /// RelayRow.
-  struct Row {
-    /// With so many other wanters the rotation repeats soon, so that a node needs sessions with
-    /// some dozens and not with all.
-    std::size_t large = 192;
-    /// The rounds after which it then repeats.
-    std::size_t large_shifts = 4;
-  } row{};
-
-  /// RelayTimer.
-  struct RelayTiming {
-    /// More stripes are expected until this long after the last one.
-    Duration relay_lasts = std::chrono::seconds(2);
-    /// The wait is one beat, or so many times the recent lag.
-    int grace_lags = 3;
-    /// The recent lag decays by one part in so many per chunk.
-    int lag_memory = 8;
-    /// The wait is at most `grace_lags` beats, or the time in which so many chunks arrive.
-    std::uint64_t grace_chunks = 12;
-    /// A chunk that a reader has awaited this long is pulled whatever may be on its way.
-    Duration starves_after = std::chrono::seconds(2);
-    /// The same for a lazy reader, which blocks a container.
-    Duration lazy_starves_after = std::chrono::milliseconds(250);
-    /// A chunk was missed if one so much later is here. Neighbours may overtake each other on their
-    /// different routes.
-    std::uint32_t missed_after_chunks = 2;
-    /// Stripes of this width arrive in bursts, and in any order.
-    std::uint32_t bursty_from_bytes = 256 * limits::KiB;
-    /// They are waited for at least so many beats.
-    int bursty_beats = 4;
-    /// Silence after which no more of a multicast chunk is expected.
-    Duration multicast_grace = std::chrono::milliseconds(500);
-  } relay_timing{};
-
-  /// RepairScheduler.
-  struct Repair {
-    /// Chunks in repair at once; repairs share the links with the stripes.
-    std::size_t chunks_max = 2;
-    /// The same for multicast chunks, which lack only a frame or two each.
-    std::size_t multicast_chunks_max = 8;
-    /// A repair's timeout follows the recent lag up to this bound, before doubling.
-    Duration timeout_max = std::chrono::seconds(3);
-    /// The timeout doubles with each late answer, so many times.
-    unsigned doublings_max = 4;
-    /// A peer that missed a repair's timeout is asked last for this long.
-    Duration late_for = std::chrono::seconds(5);
-  } repair{};
-
-  /// FetchWindow: how far a fetcher may be ahead of its peers.
-  struct FetchWindow {
-    /// The window is the most chunks that have ever left in this time.
-    Duration span = std::chrono::seconds(1);
-    /// The widest window. With a fetcher's unfinished chunks it fits into a receiver's buffers.
-    std::uint64_t bytes_max = 64 * limits::MiB;
-    /// The least window, in chunks.
-    std::size_t chunks_min = 4;
-    /// Fewer peers do not represent the swarm, and never close the window.
-    std::size_t peers_min = 5;
-    /// After one wait this long the chunks under way are written off: peers can slow a fetch but
-    /// not stop it.
-    Duration wait_max = std::chrono::seconds(2);
-  } fetch_window{};
-
-  /// MulticastGroup, MulticastChannel and MulticastReceiver.
-  struct Multicast {
-    /// A single listener is served as cheaply, and reliably, on its session.
-    std::size_t listeners_min = 2;
-    /// When a chunk so much later is announced, an earlier one's attestation has come too.
-    std::uint32_t over_after_chunks = 2;
-    /// A lost frame has come again by then, or was lost again.
-    Duration request_timeout = std::chrono::milliseconds(400);
-    /// Retransmission requests per chunk before peers are asked.
-    unsigned requests_max = 4;
-    /// While this node's own fetch takes its link, losses are not reported for this long.
-    Duration own_fetch_lasts = std::chrono::seconds(3);
-    /// A node with more unfinished chunks has a slow link, and is not a late joiner.
-    std::size_t arriving_max = 4;
-    /// A reader's wait for a chunk that no peer is known to have, before the node counts as late.
-    Duration reader_wait = std::chrono::milliseconds(500);
-    /// A sender that was heard this recently counts as filling its uplink.
-    Duration stripe_gap_max = std::chrono::seconds(1);
-    /// Between dials of a sender that is to be told that it is heard.
-    Duration redial_after = std::chrono::seconds(1);
-  } multicast{};
-
-  /// GroupCast: the budget for multicast retransmissions.
-  struct GroupCast {
-    /// A sender that is silent this long has nothing to send.
-    Duration pause = std::chrono::milliseconds(500);
-    /// The largest burst of retransmissions. All links are full, so a larger one is lost again and
-    /// takes other frames with it.
-    std::uint64_t credit_max = 64 * limits::KiB;
-    /// The initial budget: not all nodes want the blob yet when its first frames leave.
-    std::uint64_t credit_first = limits::MiB;
-    /// How long the initial budget holds.
-    Duration first_lasts = std::chrono::milliseconds(1500);
-    /// One byte of budget is earned per so many bytes sent.
-    std::uint32_t again_one_in = 64;
-    /// If the budget is exhausted for this long, the blob moves to sessions.
-    Duration short_for = std::chrono::seconds(3);
-    /// The interval in which sent and refused bytes are compared.
-    Duration counted_for = std::chrono::seconds(1);
-    /// If at least so much is refused, and as much as was sent, a receiver's link is far slower:
-    /// the blob moves to sessions at once.
-    std::uint64_t hopeless_min = limits::MiB;
-    /// One request of a late joiner halves the pace for this long.
-    Duration room_for = std::chrono::seconds(1);
-    /// After so long at half pace the blob is better off on sessions.
-    Duration room_max = std::chrono::seconds(30);
-    /// The first stay on sessions; each further one doubles.
-    Duration rest_first = std::chrono::seconds(30);
-    /// The longest stay.
-    Duration rest_max = std::chrono::minutes(5);
-    /// All nodes that lack a frame report it within this time, and one retransmission serves them.
-    Duration one_time = std::chrono::milliseconds(300);
-  } group_cast{};
-
-  /// GroupFloor: one multicast sender at a time.
-  struct GroupFloor {
-    /// Two senders this close in time collide. It covers a link's queue.
-    Duration overlap = std::chrono::milliseconds(250);
-    /// After a collision both use sessions for this long.
-    Duration rest = std::chrono::seconds(10);
-    /// No multicast for this long after a stripe came on a session: datagrams would take its
-    /// successors' room.
-    Duration rest_for_sessions = std::chrono::seconds(2);
-  } group_floor{};
-
-  /// GroupListeners: who hears this node's multicast.
-  struct GroupListeners {
-    /// A receiver repeats its HEAR this often. It may miss one before it counts as deaf.
-    Duration hear_period = std::chrono::seconds(5);
-    /// After a longer gap in sending, no HEAR can be expected.
-    Duration pause = std::chrono::seconds(1);
-    /// The wait for a node's first HEAR.
-    Duration patience_first = std::chrono::seconds(2);
-    /// The wait for any HEAR at all: many networks carry no multicast.
-    Duration patience_with_all = std::chrono::seconds(1);
-    /// A deaf node is served on sessions for this long, or until it sends HEAR.
-    Duration deaf_for = std::chrono::minutes(5);
-  } group_listeners{};
-
-  /// GroupTrial: the probe of an additional fetcher beside a multicast.
-  struct GroupTrial {
-    /// The length of a probe, unless a chunk is complete sooner.
-    Duration lasts = std::chrono::milliseconds(150);
-    /// The interval over which the rate without the probe is measured.
-    Duration window = std::chrono::seconds(1);
-    /// A fetcher that is silent this long has stopped.
-    Duration gone_after = std::chrono::seconds(5);
-    /// Between probes, each of which disturbs the multicast.
-    Duration rest = std::chrono::seconds(20);
-    /// A probe succeeds if it adds this share of what each other fetcher brings.
-    double share_min = 0.5;
-  } group_trial{};
+  } pieces{};
 
   /// UpstreamStatus and FetchHandler.
   struct Upstream {
@@ -540,9 +246,6 @@ struct SwarmTuning {
     /// quicker, and a wait for the quota is short in comparison.
     std::uint64_t long_blob_bytes = 96 * limits::MiB;
     Duration long_blob_time = std::chrono::seconds(20);
-    /// So does one that this many other nodes want. Late joiners miss the first tails and all ask
-    /// for them at the end, and so many direct pulls would spend more of a quota.
-    std::size_t crowd_wanters = 5;
     /// A blob that takes less gets no tails, because the bytes in flight are a large share of it.
     Duration split_time_min = std::chrono::seconds(1);
     /// Nor does one of which more than one byte in so many waits in socket buffers.
@@ -589,8 +292,8 @@ struct SwarmTuning {
     Duration peer_states_wait = std::chrono::milliseconds(100);
     /// The same among readers of slices, whose links are full.
     Duration busy_states_wait = std::chrono::milliseconds(600);
-    /// A chunk whose last relayed frame is younger is still being fetched by another node.
-    Duration relay_gap_max = std::chrono::milliseconds(250);
+    /// A chunk whose last piece is younger is still being fetched by another node.
+    Duration piece_gap_max = std::chrono::milliseconds(250);
   } slices{};
 
   /// ReaderBypass.

@@ -62,10 +62,6 @@ class TransferProgress {
     return request_timeout(
         rate, assembler_.downloads().bytes_of(session) + blob_.layout().chunk_size(chunk));
   }
-  /// See BlockBuffer::is_near_end.
-  [[nodiscard]] bool is_near_end() const {
-    return blob_.have().size() - blob_.have().count() <= node_.tuning().downloads.last_chunks;
-  }
   /// True if a download or an origin fetch exists.
   [[nodiscard]] bool is_under_way() const {
     return !assembler_.downloads().empty() || !fetches_.empty();

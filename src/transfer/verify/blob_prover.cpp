@@ -76,13 +76,12 @@ void BlobProver::choose_leader(TimePoint now) {
   const SwarmPeer* next = nullptr;
   std::uint64_t first_place = blob_.turn();
   for (const auto& [node, peer] : peers_.all()) {
-    const PeerCandidate* candidate = candidates_.find(node);
-    if (!peer.counted || (candidate != nullptr && candidate->slow)) continue;
+    if (!peer.counted || candidates_.board().of(node).is_slow) continue;
     // A reader of other ranges never gets that far.
     if (candidates_.partial().names_ranges(node) &&
         !peer.has(ChunkIndex{std::min(running_.prefix(), blob_.layout().chunk_count() - 1)}))
       continue;
-    const std::uint64_t place = swarm_order(blob_.tag(), node, {});
+    const std::uint64_t place = blob_.turn_of(node);
     if (place >= first_place) continue;
     next = &peer;
     first_place = place;

@@ -13,15 +13,14 @@
 namespace waggle::transfer {
 
 ChunkVerifier::ChunkVerifier(const LocalNode& node, const BlobState& blob,
-                             ChunkAssembler& assembler, const RelayTable& relays,
-                             BlameLedger& blame, StripeEvidence& evidence, MidstateList& list,
-                             BlobProver& prover, PeerBans& bans, OutputQueue& out)
+                             ChunkAssembler& assembler, const ArrivingChunks& arriving,
+                             BlameLedger& blame, MidstateList& list, BlobProver& prover,
+                             PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       assembler_(assembler),
-      relays_(relays),
+      arriving_(arriving),
       blame_(blame),
-      evidence_(evidence),
       list_(list),
       prover_(prover),
       bans_(bans),
@@ -56,8 +55,7 @@ std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex ch
     return std::nullopt;
   for (; walk.chunk < index; ++walk.chunk) {
     const OwnCrec* own = crec(ChunkIndex{walk.chunk});
-    const Crec* step =
-        own != nullptr ? &own->crec : relays_.buffers().pending_crec(ChunkIndex{walk.chunk});
+    const Crec* step = own != nullptr ? &own->crec : arriving_.pending_crec(ChunkIndex{walk.chunk});
     if (step == nullptr || !step->link || step->link->begin != walk.state) break;
     walk.state = step->link->end;
   }
@@ -76,21 +74,13 @@ bool ChunkVerifier::is_hash_catching_up(ChunkIndex chunk) const {
              node_.tuning().prover.catch_up_bytes_max;
 }
 
-// Attestations take different trees, and on fast links they overtake each other.
+// Chunks are completed in any order. One that is checked by its link is hashed only once.
 bool ChunkVerifier::awaits_link(ChunkIndex chunk) const {
-  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
-  const auto walk = relayed != nullptr && relayed->is_wide() ? follow_links(chunk) : std::nullopt;
+  const auto walk = follow_links(chunk);
   if (!walk) return false;
   const ChunkIndex gap{walk->chunk};
   return to_value(chunk) - walk->chunk <= node_.tuning().prover.links_awaited_max && gap != chunk &&
-         !blob_.has(gap) && relays_.buffers().pending_crec(gap) == nullptr;
-}
-
-HashMark ChunkVerifier::mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const {
-  if (const OwnCrec* own = crec(chunk)) return own->mark();
-  if (!blocks.empty()) return hash_mark(chunk_hash(blocks));
-  const bool is_listed = blob_.is_own_link() || is_verified_by_list(chunk);
-  return is_listed ? link_mark(*list_.link_of(chunk)) : 0;
+         arriving_.contains(gap) && arriving_.pending_crec(gap) == nullptr;
 }
 
 bool ChunkVerifier::is_verified_by_list(ChunkIndex chunk) const {
@@ -124,27 +114,24 @@ bool ChunkVerifier::offer_crec(TimePoint now, const NodeId& sender, SessionId so
   return true;
 }
 
-void ChunkVerifier::send_crec(SessionId session, ChunkIndex chunk,
-                              std::optional<std::vector<HopName>> next,
-                              std::vector<ChunkHash> blocks) {
+void ChunkVerifier::send_crec(SessionId session, ChunkIndex chunk) {
   OwnCrec& own = crecs_.at(chunk);
   if (!own.is_signed) {
     own.crec = Crec::make(node_.identity(), subject(chunk), own.crec.hash, own.crec.link);
     own.is_signed = true;
   }
-  out_.send(session,
-            CrecMessage{blob_.tag(), chunk, *blob_.size(), own.crec.hash, own.crec.signer,
-                        own.crec.signature, std::move(next), std::move(blocks), own.crec.link});
+  out_.send(session, CrecMessage{blob_.tag(), chunk, *blob_.size(), own.crec.hash, own.crec.signer,
+                                 own.crec.signature, own.crec.link});
 }
 
 void ChunkVerifier::hand_over(SessionId source, ChunkIndex chunk, bool may_wait) {
   Download& download = *assembler_.find(source, chunk);
   if (download.submitted || download.state != Download::State::verifying) return;
-  if (!blob_.is_file_open()) return;  // stripes may come before the file exists
+  if (!blob_.is_file_open()) return;  // pieces may come before the file exists
   const auto proof = proof_for(download, chunk);
   if (!proof) return;
   const auto* signed_proof = std::get_if<CrecProof>(&*proof);
-  if (may_wait && source == relay_source && signed_proof != nullptr && signed_proof->link &&
+  if (may_wait && source == piece_source && signed_proof != nullptr && signed_proof->link &&
       !signed_proof->follows && awaits_link(chunk)) {
     awaiting_links_.try_emplace(chunk, false);
     return;
@@ -153,9 +140,7 @@ void ChunkVerifier::hand_over(SessionId source, ChunkIndex chunk, bool may_wait)
   download.proof = *proof;
   const bool by_crec = signed_proof != nullptr;
   Bytes record = by_crec ? download.crec->to_record() : Bytes{};
-  const bool want_hashes = blame_.is_disputed(chunk) || evidence_.has_case(chunk) ||
-                           relays_.departing().contains(chunk) ||
-                           (blob_.may_offer() && relays_.buffers().failures().contains(chunk)) ||
+  const bool want_hashes = blame_.is_disputed(chunk) || arriving_.failures().contains(chunk) ||
                            (!by_crec && download.crec);
   out_.emit(VerifyChunk{blob_.id(), chunk, source, *proof, std::move(record), want_hashes});
 }
@@ -166,16 +151,16 @@ void ChunkVerifier::submit_waiting() {
 
 void ChunkVerifier::link_arrived() {
   for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
-    if (relays_.buffers().download(chunk) != nullptr) submit(relay_source, chunk);
+    if (arriving_.download(chunk) != nullptr) submit(piece_source, chunk);
     if (bool* again = find_in(awaiting_links_, chunk)) *again = is_old;
   }
 }
 
 void ChunkVerifier::stop_awaiting_links() {
   for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
-    if (relays_.buffers().download(chunk) == nullptr) continue;
+    if (arriving_.download(chunk) == nullptr) continue;
     if (is_old) {
-      hand_over(relay_source, chunk, false);
+      hand_over(piece_source, chunk, false);
     } else {
       awaiting_links_.emplace(chunk, true);
     }
@@ -203,19 +188,18 @@ void ChunkVerifier::add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blo
   if (link) prover_.add_link(chunk, *link);
 }
 
-void ChunkVerifier::add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
+void ChunkVerifier::add_verified(ChunkIndex chunk, const Download& download,
                                  std::span<const ChunkHash> blocks) {
   const auto link = proven_link(download.proof);
   if (link) prover_.add_link(chunk, *link);
   const bool by_crec = std::holds_alternative<CrecProof>(download.proof);
   if (by_crec) {
-    crecs_.insert_or_assign(chunk, OwnCrec{*download.crec, true, !link || !blocks.empty()});
+    crecs_.insert_or_assign(chunk, OwnCrec{*download.crec});
   } else {
     list_.chunk_passed(chunk, *link);
   }
   if ((!by_crec || blame_.is_disputed(chunk)) && !blocks.empty())
     blame_.note_hash(chunk, chunk_hash(blocks));
-  evidence_.set_truth(now, chunk, blocks, link);
 }
 
 void ChunkVerifier::chunk_stored(ChunkIndex chunk) {
@@ -239,7 +223,7 @@ void ChunkVerifier::blame_sender(TimePoint now, ChunkIndex chunk, const Download
 }
 
 void ChunkVerifier::dispute_pending(ChunkIndex chunk) {
-  const Crec* pending = blob_.is_proven() ? nullptr : relays_.buffers().pending_crec(chunk);
+  const Crec* pending = blob_.is_proven() ? nullptr : arriving_.pending_crec(chunk);
   if (pending == nullptr || !pending->link) return;
   const OwnCrec* own = crec(chunk);
   if (own == nullptr || own->crec.link != pending->link) blame_.dispute(chunk, *pending);
@@ -265,14 +249,12 @@ void ChunkVerifier::reset() {
   crecs_.clear();
   awaiting_links_.clear();
   blame_.reset();
-  evidence_.reset();
   list_.reset();
   prover_.reset();
 }
 
 void ChunkVerifier::check_invariants() const {
   blame_.check_invariants();
-  evidence_.check_invariants();
   list_.check_invariants();
   for (const auto& [chunk, own] : crecs_) WAGGLE_ASSERT(blob_.has(chunk));
 }

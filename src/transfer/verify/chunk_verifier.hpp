@@ -7,7 +7,6 @@
 #include "transfer/map_helpers.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/blame_ledger.hpp"
@@ -15,13 +14,13 @@
 #include "transfer/verify/midstate_list.hpp"
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/proof.hpp"
-#include "transfer/verify/stripe_evidence.hpp"
 
 #include <map>
 #include <optional>
 #include <span>
 #include <variant>
 #include <vector>
+#include "transfer/swarm/arriving_chunks.hpp"
 
 namespace waggle::transfer {
 
@@ -29,11 +28,6 @@ namespace waggle::transfer {
 struct OwnCrec {
   Crec crec;
   bool is_signed = true;  ///< this node's own are signed when they are first sent
-  bool is_hashed = true;  ///< false: only its link was checked, not its hash
-  /// The mark with which this node may vouch for stripes of the chunk.
-  [[nodiscard]] HashMark mark() const {
-    return is_hashed ? hash_mark(crec.hash) : link_mark(*crec.link);
-  }
 };
 
 /// The link that bytes which passed `proof` are known to have, if any.
@@ -46,13 +40,11 @@ struct OwnCrec {
 class ChunkVerifier {
  public:
   ChunkVerifier(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
-                const RelayTable& relays, BlameLedger& blame, StripeEvidence& evidence,
-                MidstateList& list, BlobProver& prover, PeerBans& bans, OutputQueue& out);
+                const ArrivingChunks& arriving, BlameLedger& blame, MidstateList& list,
+                BlobProver& prover, PeerBans& bans, OutputQueue& out);
 
   /// The attestation of a chunk that is here, or nullptr.
   [[nodiscard]] const OwnCrec* crec(ChunkIndex chunk) const { return find_in(crecs_, chunk); }
-  /// True if chunks have come while some node fetched them from the origin, and so went to all.
-  [[nodiscard]] bool is_cold_pull() const { return !crecs_.empty(); }
   /// What an attestation of the chunk signs. @pre the size is known
   [[nodiscard]] CrecSubject subject(ChunkIndex chunk) const;
   /// See Exchange::crec_signer.
@@ -63,24 +55,13 @@ class ChunkVerifier {
   [[nodiscard]] bool is_hash_catching_up(ChunkIndex chunk) const;
   /// True if this node may state that the chunk is a link of the current list.
   [[nodiscard]] bool is_verified_by_list(ChunkIndex chunk) const;
-  /// The mark with which this node may vouch for a verified chunk; 0 if there is none.
-  /// @param blocks  the hashes of its blocks, if they are known
-  [[nodiscard]] HashMark mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const;
 
-  /// True if a relayed attestation is valid. Its sender may be banned: the signer answers for it.
-  bool check_relayed_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
-    return !bans_.is_refused(now, sender) && !bans_.is_banned(now, message.signer.node_id()) &&
-           check_signature(now, sender, message);
-  }
   /// Attaches a valid attestation to the download from `source`. Returns false if the bytes would
   /// rest on a banned node's signature alone. @pre the download exists
   bool offer_crec(TimePoint now, const NodeId& sender, SessionId source,
                   const CrecMessage& message);
-  /// @param next, blocks  for a relayed attestation: see CrecMessage
   /// @pre crec(chunk) != nullptr
-  void send_crec(SessionId session, ChunkIndex chunk,
-                 std::optional<std::vector<HopName>> next = std::nullopt,
-                 std::vector<ChunkHash> blocks = {});
+  void send_crec(SessionId session, ChunkIndex chunk);
   /// Hands the download to the driver if it is complete and there is a proof to check it by.
   void submit(SessionId source, ChunkIndex chunk) { hand_over(source, chunk, true); }
   /// Submits the complete downloads that were waiting for a proof or for the file.
@@ -97,8 +78,7 @@ class ChunkVerifier {
                    const std::optional<LinkProof>& link,
                    const std::optional<Signature>& signature = std::nullopt);
   /// A download passed its proof.
-  void add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
-                    std::span<const ChunkHash> blocks);
+  void add_verified(ChunkIndex chunk, const Download& download, std::span<const ChunkHash> blocks);
   /// The chunk is in the store, whatever its source was.
   void chunk_stored(ChunkIndex chunk);
   /// A pulled chunk failed its proof. The sender is banned only if the bytes contradict its own
@@ -133,7 +113,7 @@ class ChunkVerifier {
   };
 
   [[nodiscard]] std::optional<LinkWalk> follow_links(ChunkIndex chunk) const;
-  /// True if the relayed chunk could be checked by its link once an earlier attestation has come.
+  /// True if the chunk could be checked by its link once an earlier attestation has come.
   [[nodiscard]] bool awaits_link(ChunkIndex chunk) const;
   void hand_over(SessionId source, ChunkIndex chunk, bool may_wait);
   /// Checks the signature. A bad one is scored against the sender, who should have checked it.
@@ -148,9 +128,8 @@ class ChunkVerifier {
   const LocalNode& node_;
   const BlobState& blob_;
   ChunkAssembler& assembler_;
-  const RelayTable& relays_;
+  const ArrivingChunks& arriving_;
   BlameLedger& blame_;
-  StripeEvidence& evidence_;
   MidstateList& list_;
   BlobProver& prover_;
   PeerBans& bans_;

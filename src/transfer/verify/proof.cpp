@@ -147,8 +147,6 @@ Result<std::optional<LinkProof>> link_from_wire(ByteView bytes) {
   return std::optional(link);
 }
 
-HashMark link_mark(const LinkProof& link) { return hash_mark(block_hash(link_to_wire(link))); }
-
 Crec Crec::make(const Identity& identity, const CrecSubject& subject, const ChunkHash& hash,
                 const std::optional<LinkProof>& link) {
   return {hash, identity.public_key(), identity.sign(crec_message(subject, hash, link)), link};

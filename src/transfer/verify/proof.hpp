@@ -116,8 +116,6 @@ struct CrecSigner {
 [[nodiscard]] Bytes link_to_wire(const std::optional<LinkProof>& link);
 /// malformed when it has another length.
 [[nodiscard]] Result<std::optional<LinkProof>> link_from_wire(ByteView bytes);
-/// Names it in vouches.
-[[nodiscard]] HashMark link_mark(const LinkProof& link);
 
 /// The link of bytes that hash so from `begin` on; nullopt when it is the last, and ends in another
 /// digest.

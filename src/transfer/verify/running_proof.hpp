@@ -8,7 +8,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
 #include "base/limits.hpp"
-#include "transfer/relay/relay.hpp"
+#include "transfer/chunk.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
 #include <cstdint>

@@ -75,7 +75,7 @@ std::uint64_t crossing_bytes_bound(const JobPlan& plan) {
   return holders_rate(plan, std::nullopt) > 0 ? bytes : bytes - distinct_bytes(plan, std::nullopt);
 }
 
-Duration time_bound(const JobPlan& plan, const JobNode& node) {
+Duration transfer_bound(const JobPlan& plan, const JobNode& node) {
   std::uint64_t bytes = 0;
   for (const BlobRange& range : received_ranges(plan, node)) bytes += range.size();
   const auto shared = [&](Area area, double rate) {
@@ -92,6 +92,11 @@ Duration time_bound(const JobPlan& plan, const JobNode& node) {
     const double supply = *plan.uplink_rate + holders_rate(plan, node.zone);
     seconds = std::max(seconds, shared(node.zone, supply));
   }
+  return from_seconds(seconds);
+}
+
+Duration time_bound(const JobPlan& plan, const JobNode& node) {
+  const double seconds = to_seconds(transfer_bound(plan, node));
   // With several ranges at once, the others use the link while one waits.
   const Duration latency = SwarmWorldConfig().first_byte;
   const std::size_t further_rounds = (node.ranges.size() - 1) / plan.ranges_at_once;

@@ -15,8 +15,10 @@ namespace waggle::sim {
 [[nodiscard]] std::uint64_t crossing_bytes_bound(const JobPlan& plan);
 
 /// The node's time at the narrowest of its link, its share of the zone's uplink and its share of
-/// the sources, plus the latency of its requests. The shares assume that all nodes start together,
-/// so a node that starts apart can be faster. @pre the node is no holder
+/// the sources. The shares assume that all nodes start together, so a node that starts apart can be
+/// faster. @pre the node is no holder
+[[nodiscard]] Duration transfer_bound(const JobPlan& plan, const JobNode& node);
+/// The same, plus the latency of its requests.
 [[nodiscard]] Duration time_bound(const JobPlan& plan, const JobNode& node);
 
 }  // namespace waggle::sim

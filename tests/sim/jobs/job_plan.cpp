@@ -304,8 +304,7 @@ SwarmWorldConfig JobPlan::world_config() const {
                                    .seed = seed},
                           .mesh_members = 64,
                           .zones_use_origin = zones_use_origin,
-                          .tests_links = true,
-                          .uses_offers = uses_offers};
+                          .tests_links = true};
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
     if (nodes[i].is_keyless) config.keyless.insert(i);

@@ -2,9 +2,9 @@
 #include "sim/jobs/job_trace.hpp"
 
 #include "transfer/claims/claim_wire.hpp"
+#include "transfer/links/node_status.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/session/session_message.hpp"
-#include "transfer/waves/node_status.hpp"
 
 #include <fmt/format.h>
 #include <boost/core/demangle.hpp>
@@ -27,9 +27,7 @@ std::string describe_item(const Item& item) {
   if constexpr (requires { item.offset; }) add("offset", item.offset);
   if constexpr (requires { item.length; }) add("length", item.length);
   if constexpr (requires { item.relayed; }) add("relayed", item.relayed);
-  if constexpr (requires { item.next.size(); }) add("hops", item.next.size());
   if constexpr (requires { item.wanters.size(); }) add("wanters", item.wanters.size());
-  if constexpr (requires { item.slow.size(); }) add("slow", item.slow.size());
   if constexpr (requires { static_cast<int>(item.reason); }) add("reason", item.reason);
   if constexpr (requires { ChunkIndex{item.chunks.front()}; }) {
     for (const ChunkIndex chunk : item.chunks) add("chunk", chunk);
@@ -58,14 +56,8 @@ std::string describe_datagram(ByteView payload) {
     return fmt::format("LeaseMessage kind={} chunks=[{},{})", static_cast<int>(lease->kind),
                        lease->run.first, lease->run.end);
   }
-  if (const auto status = transfer::NodeStatus::decode({}, payload)) {
-    const auto text = [](const auto& place) {
-      return place
-                 ? fmt::format("{}#{}", to_seconds(TimePoint() - place->wave), place->ticket >> 32U)
-                 : "-";
-    };
-    return fmt::format("NodeStatus rate={} slow={} place={} feeds={}", status->rate,
-                       status->is_slow, text(status->place), text(status->feeds));
+  if (const auto status = transfer::NodeStatus::decode(payload)) {
+    return fmt::format("NodeStatus rate={} slow={}", status->rate, status->is_slow);
   }
   return fmt::format("Datagram bytes={}", payload.size());
 }

@@ -23,7 +23,7 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --stops        the readers are stopped at random moments, and ask again
   --faults       one or two nodes crash, freeze or send wrong bytes
   --hardships    narrow, long, misstated or collapsing links; a slow origin; keyless nodes
-  --offers       the nodes offer and take pieces, instead of relaying stripes
+  --json         prints each job and its bounds for `./dev bench jobs`, and plays nothing
   --wide         also draws stalls, up to 256 nodes, idle members, layers and segments
   --nodes-max=N  draws up to N nodes instead of 16
 These replace a drawn value:
@@ -43,7 +43,7 @@ constexpr Duration first_byte = std::chrono::seconds(8);
 
 struct Options {
   std::uint64_t first = 1, last = 0;
-  bool table = false, trace = false, quiet = false, stops = false, faults = false, offers = false;
+  bool table = false, trace = false, quiet = false, stops = false, faults = false, json = false;
   bool hardships = false;
   JobChoices choices;
 };
@@ -87,7 +87,7 @@ bool parse_argument(std::string_view text, Options& options) {
   if (text == "--stops") return options.stops = true;
   if (text == "--faults") return options.faults = true;
   if (text == "--hardships") return options.hardships = true;
-  if (text == "--offers") return options.offers = true;
+  if (text == "--json") return options.json = true;
   if (text == "--wide") return options.choices.is_wide = true;
   if (text == "--quiet") return options.quiet = true;
   if (const auto equals = text.find('='); equals != std::string_view::npos)
@@ -176,6 +176,27 @@ class Summary {
   std::map<std::string, std::vector<std::pair<double, std::uint64_t>>> samples_;  ///< value, seed
 };
 
+/// The bounds leave out the latency of the simulated origin and clients.
+std::string to_json(const JobPlan& plan) {
+  std::vector<std::string> nodes;
+  for (const JobNode& node : plan.nodes) {
+    std::vector<std::string> ranges;
+    for (const BlobRange& range : node.ranges)
+      ranges.push_back(fmt::format("[{}, {}]", range.begin, range.end));
+    const bool is_timed = !node.is_holder && node.pattern != ReadPattern::header;
+    nodes.push_back(fmt::format(
+        R"({{"zone": {}, "share": {}, "start": {}, "bound": {}, "ranges": [{}]}})", node.zone,
+        node.rate / plan.healthy_rate, to_seconds(node.start),
+        is_timed ? to_seconds(transfer_bound(plan, node)) : 0, fmt::join(ranges, ", ")));
+  }
+  return fmt::format(
+      R"({{"text": "{}", "bytes": {}, "mbit": {}, "origin_mbit": {}, "zones": {}, "uplink": {}, )"
+      R"("idle": {}, "at_once": {}, "has_files": {}, "has_segments": {}, "nodes": [{}]}})",
+      plan.describe(), plan.blob_bytes, in_mbit(plan.healthy_rate), in_mbit(plan.origin_rate),
+      plan.zone_count, plan.uplink_rate.value_or(0) / plan.healthy_rate, plan.idle_count,
+      plan.ranges_at_once, plan.has_files, plan.has_segments, fmt::join(nodes, ", "));
+}
+
 void print_long_waits(const JobPlan& plan, const JobResult& result) {
   for (std::size_t i = 0; i < result.nodes.size(); ++i) {
     if (!plan.nodes[i].is_sound()) continue;
@@ -214,7 +235,10 @@ int main(int count, char** arguments) {
   Summary summary;
   for (std::uint64_t seed = options.first; seed <= options.last; ++seed) {
     JobPlan plan = JobPlan::draw(seed, options.choices);
-    plan.uses_offers = options.offers;
+    if (options.json) {
+      fmt::print("{}\n", to_json(plan));
+      continue;
+    }
     if (options.stops) plan.draw_stops();
     if (options.faults) plan.draw_faults();
     if (options.hardships) plan.draw_hardships();
@@ -228,6 +252,6 @@ int main(int count, char** arguments) {
     for (const JobViolation& violation : violations_of(plan, result))
       fmt::print("  FAILED {}: {}\n", violation.kind, violation.detail);
   }
-  if (!is_single || options.quiet) summary.print();
+  if (!options.json && (!is_single || options.quiet)) summary.print();
   return summary.has_failures() ? 1 : 0;
 }

@@ -87,7 +87,7 @@ std::uint64_t SwarmLinks::queued_bytes(PipeIndex index) const {
 }
 
 std::uint64_t SwarmLinks::segment_bytes(Port port) const {
-  constexpr std::uint64_t frame = limits::relay_frame_bytes;
+  constexpr std::uint64_t frame = limits::cell_bytes;
   const auto in_millisecond = static_cast<std::uint64_t>(ports_[port].rates.up / 1000);
   const std::uint64_t blocks = std::max<std::uint64_t>(1, in_millisecond / 5 / limits::block_bytes);
   return std::clamp(in_millisecond / frame * frame, frame,

@@ -3,7 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/sha256_lanes.hpp"
-#include "transfer/waves/link_test.hpp"
+#include "transfer/links/link_test.hpp"
 
 #include <algorithm>
 
@@ -22,7 +22,7 @@ constexpr std::uint32_t sealed_overhead = 48;
 constexpr double datagram_share = 1.026 / 1.046;
 constexpr double paced_share = 0.99;  ///< of the uplink: transfer::LinkPace leaves others some room
 constexpr auto block_bytes = static_cast<std::uint32_t>(limits::block_bytes);
-constexpr auto frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
+constexpr auto cell_bytes = static_cast<std::uint32_t>(limits::cell_bytes);
 constexpr Variant wrong_bytes = 1;  ///< of all that are corrupt the same
 
 // As the Hub port.
@@ -34,8 +34,8 @@ std::uint64_t group_of(const SwarmTag& tag, ChunkIndex chunk) {
 }
 
 bool has_wrong(const std::set<std::uint32_t>& frames, std::uint32_t offset, std::uint32_t length) {
-  const auto first = frames.lower_bound(offset / frame_bytes);
-  return first != frames.end() && *first * frame_bytes < offset + length;
+  const auto first = frames.lower_bound(offset / cell_bytes);
+  return first != frames.end() && *first * cell_bytes < offset + length;
 }
 
 transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeIndex index) {
@@ -193,8 +193,10 @@ void SwarmNode::session_opened(SessionId id, const Session& session) {
   by_peer_[session.peer] = id;
   traffic_.sessions_max = std::max(traffic_.sessions_max, sessions_.size());
   const auto& narrow = world_.config_.narrow;
+  const auto& old = world_.config_.old_nodes;
   exchange_.session_opened(now(), id, world_.identities_[session.peer].node_id(),
-                           !narrow.contains(index_) && !narrow.contains(session.peer));
+                           !narrow.contains(index_) && !narrow.contains(session.peer),
+                           !old.contains(index_) && !old.contains(session.peer));
   pump();
 }
 
@@ -352,10 +354,9 @@ void SwarmNode::count_payload(NodeIndex sender, std::uint32_t bytes) {
 
 void SwarmNode::note_arrived(const Blob& blob, BlobRange range) {
   std::vector<bool>& frames = arrived_[blob.digest];
-  frames.resize(blob.size / frame_bytes + 1);
-  for (std::uint64_t at = range.begin / frame_bytes * frame_bytes; at < range.end;
-       at += frame_bytes)
-    frames.at(at / frame_bytes) = true;
+  frames.resize(blob.size / cell_bytes + 1);
+  for (std::uint64_t at = range.begin / cell_bytes * cell_bytes; at < range.end; at += cell_bytes)
+    frames.at(at / cell_bytes) = true;
 }
 
 void SwarmNode::received(SessionId session, const transfer::BlockFrame& frame,
@@ -368,10 +369,9 @@ void SwarmNode::received(SessionId session, const transfer::BlockFrame& frame,
   note_arrived(blob, {begin, begin + frame.length});
   if (world_.corrupt_.empty()) return;
   WrongFrames& wrong = wrong_[{place->swarm, frame.chunk, place->source}];
-  for (std::uint32_t at = place->skip; at < frame.length; at += frame_bytes) {
-    const std::uint32_t number = (frame.offset + at) / frame_bytes;
+  for (std::uint32_t at = 0; at < frame.length; at += cell_bytes) {
+    const std::uint32_t number = (frame.offset + at) / cell_bytes;
     const std::uint32_t bit = 1U << (at / block_bytes);
-    if ((place->refused & bit) != 0) continue;
     const bool is_wrong = (wrong_blocks & bit) != 0;
     if (is_wrong) {
       wrong.insert(number);
@@ -393,8 +393,7 @@ void SwarmNode::run(const transfer::SendBlock& send) {
         [&world = world_, from = index_, length = send.length] {
           SwarmNode* own = world.nodes_[from].get();
           if (own == nullptr) return;
-          own->exchange_.relay_sent(world.now(), transfer::group_session, length);
-          own->relay_moved();
+          own->exchange_.piece_sent(world.now(), transfer::group_session, length);
           own->pump();
         });
   }
@@ -423,8 +422,7 @@ void SwarmNode::run(const transfer::SendBlock& send) {
              SwarmNode* own = world.nodes_[from].get();
              if (own == nullptr || !own->sessions_.contains(id)) return;
              if (relayed) {
-               own->exchange_.relay_sent(world.now(), id, length);
-               own->relay_moved();
+               own->exchange_.piece_sent(world.now(), id, length);
              } else {
                own->exchange_.block_sent(world.now(), id, length);
              }
@@ -471,9 +469,9 @@ void SwarmNode::run(const transfer::VerifyChunk& verify) {
     const WrongFrames wrong = node.wrong_[key];
     BlockVariants variants;
     for (const std::uint32_t frame : wrong)
-      variants.put(frame / (block_bytes / frame_bytes), wrong_bytes, false);
+      variants.put(frame / (block_bytes / cell_bytes), wrong_bytes, false);
     const auto checked = check_chunk(verify, blob.digest, blob.layout(), variants);
-    if (checked.verdict == ChunkVerdict::ok || verify.source != transfer::relay_source)
+    if (checked.verdict == ChunkVerdict::ok || verify.source != transfer::piece_source)
       node.wrong_.erase(key);
     node.exchange_.chunk_verified(node.now(), verify.swarm, verify.chunk, verify.source,
                                   checked.verdict, checked.blocks);
@@ -568,9 +566,9 @@ void SwarmNode::finish(SwarmRead& read) {
   read.worst_gap = std::max(read.worst_gap, now() - read.moved);
   read.finished = now();
   const std::vector<bool>& frames = arrived_[read.blob.digest];
-  std::uint64_t frame = read.range.begin / frame_bytes;
+  std::uint64_t frame = read.range.begin / cell_bytes;
   while (frame < frames.size() && frames[frame]) ++frame;
-  read.is_intact = frame * frame_bytes >= read.range.end;
+  read.is_intact = frame * cell_bytes >= read.range.end;
   report_over(read);
   if (read.reader == ReaderId{}) return;  // served from the cache
   after(1ms, [swarm = read.swarm, reader = read.reader](SwarmNode& node) {

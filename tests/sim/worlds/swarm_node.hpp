@@ -54,7 +54,9 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   [[nodiscard]] std::uint64_t zone(const NodeId& node) const override;
   [[nodiscard]] bool index_ready() const override { return true; }
-  [[nodiscard]] bool uses_offers() const override { return world_.config_.uses_offers; }
+  [[nodiscard]] bool has_relay_members() const override {
+    return !world_.config_.old_nodes.empty();
+  }
 
  private:
   struct Fetch {
@@ -62,12 +64,11 @@ class SwarmNode final : public transfer::ClusterView {
     Blob blob;
     std::uint64_t at = 0;  ///< next byte that the origin sends
     std::uint64_t stop = 0;
-    std::uint64_t received = 0;               ///< handed to the core
-    std::uint64_t read_at = 0;                ///< next byte that this node reads
-    std::uint64_t unread = 0;                 ///< arrived
-    std::uint32_t hashing = 0;                ///< chunks
-    std::uint64_t look = 0;                   ///< number of the timer that counts
-    std::optional<std::uint64_t> relay_turn;  ///< it waits for the relay until then
+    std::uint64_t received = 0;  ///< handed to the core
+    std::uint64_t read_at = 0;   ///< next byte that this node reads
+    std::uint64_t unread = 0;    ///< arrived
+    std::uint32_t hashing = 0;   ///< chunks
+    std::uint64_t look = 0;      ///< number of the timer that counts
     std::optional<PipeIndex> pipe;
     bool is_paced = false;  ///< the origin's limit for a request holds back the next bytes
   };
@@ -93,7 +94,6 @@ class SwarmNode final : public transfer::ClusterView {
   void arrived(FetchId id, std::uint64_t bytes);
   void read_on(FetchId id);
   void chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk);
-  void relay_moved();
   /// Decides whether a range is sparse and needs the proof, as node::SwarmReader::plan_range does
   /// for a closed range on the Hub port.
   void plan_range(SwarmRead& read, bool is_lazy);

@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 using Kind = transfer::FetchEnd::Kind;
 
-constexpr Duration relay_look = 5ms;
+constexpr Duration pause_look = 5ms;
 constexpr Duration core_backlog_max = 2ms;  ///< beyond that a read has to wait for its turn
 constexpr std::uint64_t read_bytes = 2 * limits::MiB;  ///< at most, as in FetchDriver
 constexpr std::uint32_t chunks_in_store_max = 4;
@@ -56,7 +56,7 @@ void SwarmNode::run(const transfer::StartFetch& start) {
 // receive windows of all requests together to a round trip and a short queue.
 std::uint64_t SwarmNode::clamped_window_bytes() const {
   const std::uint64_t rate = exchange_.stats().link_rate;
-  if (!uses_offers() || rate == 0) return UINT64_MAX;
+  if (rate == 0) return UINT64_MAX;
   const auto is_open = [](const auto& entry) {
     return entry.second.pipe && entry.second.read_at < entry.second.stop;
   };
@@ -102,14 +102,14 @@ void SwarmNode::arrived(FetchId id, std::uint64_t bytes) {
   pump();
 }
 
-// Not faster than the relay and the store take it: the origin waits for the window.
+// Not faster than the core and the store take it: the origin waits for the window.
 void SwarmNode::read_on(FetchId id) {
   for (auto found = fetches_.find(id); found != fetches_.end() && found->second.unread > 0;
        found = fetches_.find(id)) {
     Fetch& fetch = found->second;
-    fetch.relay_turn = exchange_.relay_turn(now(), id, fetch.relay_turn);
-    if (fetch.relay_turn || core_free_ - now() > core_backlog_max) {
-      after(fetch.relay_turn ? relay_look : core_backlog_max / 2,
+    const bool is_paused = exchange_.is_fetch_paused(now(), id);
+    if (is_paused || core_free_ - now() > core_backlog_max) {
+      after(is_paused ? pause_look : core_backlog_max / 2,
             [id, number = ++fetch.look](SwarmNode& node) {
               const auto waiting = node.fetches_.find(id);
               if (waiting != node.fetches_.end() && waiting->second.look == number)
@@ -163,14 +163,6 @@ void SwarmNode::chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk) {
     else
       node.read_on(id);
   });
-}
-
-void SwarmNode::relay_moved() {
-  std::vector<FetchId> waiting;
-  for (const auto& [id, fetch] : fetches_) {
-    if (fetch.relay_turn) waiting.push_back(id);
-  }
-  for (const FetchId id : waiting) read_on(id);
 }
 
 void SwarmNode::close_fetch(Fetch& fetch) {

@@ -30,8 +30,7 @@ SwarmWorld::SwarmWorld(const SwarmWorldConfig& config)
       prng_(mix_seed(config.seed ^ 0x737761726dU)),
       nodes_(config.node_count),
       zones_(config.node_count) {
-  for (Port port = 0; config.uses_offers && port < config.node_count; ++port)
-    links_.keep_queue_short(port);
+  for (Port port = 0; port < config.node_count; ++port) links_.keep_queue_short(port);
   for (std::size_t i = 0; i < config.zones.size(); ++i) {
     links_.add_leaf(config.zones[i].nodes, config.zones[i].uplink_rate);
     for (const NodeIndex node : config.zones[i].nodes) zones_[node] = i + 1;

@@ -70,7 +70,8 @@ struct SwarmWorldConfig {
   bool zones_use_origin = false;                        ///< transfer.cross_zone: origin
   bool tests_links = false;  ///< otherwise transfer.link_rate states the rate of `node`
   std::map<NodeIndex, std::uint64_t> stated_rates{};  ///< replaces both for these nodes
-  bool uses_offers = false;                           ///< see ClusterView::uses_offers
+  /// These make and take no offers, like nodes of release 0.5.0. They push nothing either.
+  std::set<NodeIndex> old_nodes{};
 };
 
 /// The bytes [begin, end) of a blob.

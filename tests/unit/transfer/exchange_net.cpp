@@ -354,7 +354,7 @@ void Net::carry(Node& node, SendBlock command) {
   if (!command.relayed) return;
   at(node.uplink_free, [this, &node, command] {
     if (node.dead) return;
-    node.exchange->relay_sent(now_, command.session, command.length);
+    node.exchange->piece_sent(now_, command.session, command.length);
     pump(node);
   });
 }
@@ -405,7 +405,7 @@ void Net::carry(Node& node, VerifyChunk command) {
   CHECK(command.record.size() == (crec == nullptr ? 0 : record_bytes(crec->link)));
   if (checked.verdict == ChunkVerdict::ok) partial.chunks[command.chunk] = variant;
   // Wrong blocks of a kept buffer are replaced.
-  const bool is_kept = checked.verdict == ChunkVerdict::mismatch && command.source == relay_source;
+  const bool is_kept = checked.verdict == ChunkVerdict::mismatch && command.source == piece_source;
   if (is_kept) {
     std::erase_if(buffer->second.blocks, [](const auto& block) { return block.second != 0; });
   } else {

@@ -1,5 +1,6 @@
 // The net's upstream: one link that all fetches share, chunk by chunk.
 #include "exchange_net.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <doctest/doctest.h>
 

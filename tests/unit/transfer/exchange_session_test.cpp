@@ -4,7 +4,6 @@
 #include "transfer/exchange.hpp"
 
 #include "base/limits.hpp"
-#include "transfer/relay/hop_name.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -51,6 +50,19 @@ struct Bench {
     }
     return messages;
   }
+  /// Those of one kind among them.
+  template <typename Message>
+  std::vector<Message> sent_of() {
+    std::vector<Message> found;
+    for (const SessionMessage& message : sent()) {
+      if (const auto* one = std::get_if<Message>(&message)) found.push_back(*one);
+    }
+    return found;
+  }
+  /// A session with a node of release 0.5.0, from which whole chunks are requested.
+  void open_without_offers(SessionId session, const NodeId& node) {
+    exchange->session_opened(now, session, node, false, false);
+  }
   void advance(Duration duration) {
     const TimePoint end = now + duration;
     while (const auto next = exchange->poll_timeout()) {
@@ -75,11 +87,11 @@ OpenMessage open_message(const SwarmKey& key) {
 }
 
 /// A reader wants a blob of four chunks, and a session with Ann is up.
-void wanting(Bench& bench) {
+void wanting(Bench& bench, bool has_offers = false) {
   const auto swarm = bench.exchange->open(bench.now, bench.key, MiB);
   bench.exchange->blob_opened(bench.now, *swarm, std::vector<StoredChunk>{});
   bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
-  bench.exchange->session_opened(bench.now, first, bench.ann);
+  bench.exchange->session_opened(bench.now, first, bench.ann, false, has_offers);
 }
 
 /// Chunk 0 arrives as it was asked for: how many chunks may then be hashed against a proof.
@@ -282,7 +294,7 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->check_invariants();
   }
 
-  TEST_CASE("a node with holders in its zone dials one holder elsewhere") {
+  TEST_CASE("a node with holders in its zone dials a few holders elsewhere") {
     Bench bench;
     bench.view.size = 8 * MiB;
     for (std::uint8_t i = 10; i < 40; ++i) {
@@ -295,8 +307,9 @@ TEST_SUITE("transfer/exchange_session") {
     std::size_t near = 0, far = 0;
     for (const EnsureSession& dial : bench.take<EnsureSession>())
       ++(bench.view.zone(dial.node) == 0 ? near : far);
-    CHECK(near == 7);
-    CHECK(far == 1);
+    CHECK(near + far >= limits::swarm_holders_max);
+    CHECK(near + far <= limits::swarm_holders_max + 1);  // each further round may add one
+    CHECK(far == (near + far) / default_swarm_tuning.peers.other_zone_one_in);
   }
 
   TEST_CASE("CANCEL takes back what has not left, of a blob that is here and of one under way") {
@@ -327,7 +340,7 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
     CHECK(bench.take<EnsureSession>().size() == 1);
     bench.exchange->blob_opened(bench.now, *swarm, std::vector<StoredChunk>{});
-    bench.exchange->session_opened(bench.now, first, bench.ann);
+    bench.open_without_offers(first, bench.ann);
     CHECK(std::holds_alternative<OpenMessage>(bench.sent().at(0)));
     bench.tell(first, StateMessage{bench.key.tag(), 800 * KiB, {.all = true, .chunks = {}}});
     auto sent = bench.sent();
@@ -349,9 +362,9 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->check_invariants();
   }
 
-  TEST_CASE("a session on which only stripes come is not idle; one without a word is") {
+  TEST_CASE("a session on which only pieces come is not idle; one without a word is") {
     Bench bench;
-    wanting(bench);
+    wanting(bench, true);
     for (int i = 0; i < 12; ++i) {
       bench.advance(10s);
       (void)bench.exchange->block_received(bench.now, first,
@@ -369,8 +382,8 @@ TEST_SUITE("transfer/exchange_session") {
     const auto swarm = bench.exchange->open(bench.now, bench.key);
     bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
     bench.exchange->blob_opened(bench.now, *swarm, std::vector<StoredChunk>{});
-    bench.exchange->session_opened(bench.now, first, bench.ann);
-    bench.exchange->session_opened(bench.now, second, bench.ann);
+    bench.open_without_offers(first, bench.ann);
+    bench.open_without_offers(second, bench.ann);
     bench.tell(first, StateMessage{bench.key.tag(), 800 * KiB, {.all = true, .chunks = {}}});
     (void)bench.sent();
     bench.exchange->session_closed(bench.now, first);
@@ -408,7 +421,7 @@ TEST_SUITE("transfer/exchange_session") {
     CHECK(bench.take<EnsureSession>().size() == 1);
   }
 
-  TEST_CASE("beyond 24 incoming peers a swarm refuses") {
+  TEST_CASE("beyond swarm_peers_in_max incoming peers a swarm refuses") {
     Bench bench;
     const auto swarm = bench.exchange->open(bench.now, bench.key);
     REQUIRE(swarm);
@@ -460,21 +473,49 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->check_invariants();
   }
 
-  TEST_CASE("stripes of the last three chunks are waited for") {
-    for (const std::uint32_t held : {4U, 5U}) {
+  TEST_CASE("a peer with offers is told the need, and one without is asked for whole chunks") {
+    for (const bool has_offers : {true, false}) {
+      CAPTURE(has_offers);
       Bench bench;
-      const auto swarm = bench.exchange->open(bench.now, bench.key, 2 * MiB);  // eight chunks
-      std::vector<StoredChunk> stored;
-      for (std::uint32_t i = 0; i < held; ++i) stored.push_back({ChunkIndex{i}, {}});
-      bench.exchange->blob_opened(bench.now, *swarm, stored);
-      bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
-      bench.exchange->session_opened(bench.now, first, bench.ann);
-      bench.tell(first, RelayMessage{bench.key.tag(), ChunkIndex{6}, 0, 2 * MiB, 7, {}});
-      const auto place = bench.exchange->block_received(
-          bench.now, first, {bench.key.tag(), ChunkIndex{6}, 0, 16 * KiB, true});
-      REQUIRE(place);
-      CHECK(place->is_near_end == (held == 5));
+      wanting(bench, has_offers);
+      OpenMessage open = open_message(bench.key);
+      open.size = MiB;
+      open.have.chunks = Bitfield(4);
+      open.have.chunks.set(0);
+      bench.tell(first, open);
+      bench.advance(200ms);
+      const auto sent = bench.sent();
+      const auto is_need = [](const auto& m) { return std::holds_alternative<NeedMessage>(m); };
+      const auto is_request = [](const auto& m) {
+        return std::holds_alternative<RequestMessage>(m);
+      };
+      CHECK(std::ranges::any_of(sent, is_need) == has_offers);
+      CHECK(std::ranges::any_of(sent, is_request) == !has_offers);
     }
+  }
+
+  TEST_CASE("only a piece that was taken is accepted, and only once") {
+    Bench bench;
+    wanting(bench, true);
+    OpenMessage open = open_message(bench.key);
+    open.size = MiB;
+    bench.tell(first, open);
+    const BlockFrame piece{bench.key.tag(), ChunkIndex{0}, 0, cell_bytes, true};
+    CHECK_FALSE(bench.exchange->block_received(bench.now, first, piece));
+    bench.tell(first, OfferMessage{bench.key.tag(), 1, CellSet({0, 1}), {}});
+    REQUIRE(bench.sent_of<TakeMessage>().at(0).piece == CellRun{0, 1});
+    CHECK(bench.exchange->block_received(bench.now, first, piece));
+    CHECK_FALSE(bench.exchange->block_received(bench.now, first, piece));
+    bench.exchange->check_invariants();
+  }
+
+  TEST_CASE("a retired message is not answered, and its sender is not blamed") {
+    Bench bench;
+    wanting(bench);
+    (void)bench.sent();
+    for (int i = 0; i < 10; ++i) bench.tell(first, RetiredMessage{bench.key.tag()});
+    CHECK_FALSE(bench.exchange->poll_output());
+    CHECK(bench.exchange->stats().bans == 0);
   }
 
   TEST_CASE("a blob that is stored is served to all that ask, also while its swarm lingers") {
@@ -483,7 +524,7 @@ TEST_SUITE("transfer/exchange_session") {
     const auto swarm = bench.exchange->open(bench.now, bench.key, size);
     bench.exchange->blob_opened(bench.now, *swarm, std::vector<StoredChunk>{});
     bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
-    bench.exchange->session_opened(bench.now, first, bench.ann);
+    bench.open_without_offers(first, bench.ann);
     OpenMessage complete = open_message(bench.key);
     complete.size = size;
     complete.have.all = true;
@@ -511,39 +552,6 @@ TEST_SUITE("transfer/exchange_session") {
     bench.tell(session, request);  // it is not served any more
     CHECK(bench.take<SendBlock>().empty());
     bench.exchange->check_invariants();
-  }
-
-  TEST_CASE("who has the blob before those behind it passes their stripes on") {
-    Bench bench;
-    bench.view.members = {bench.self.node_id(), bench.ann, bench.bob};
-    std::ranges::sort(bench.view.members);
-    const std::uint64_t size = 64 * KiB;
-    const auto swarm = bench.exchange->open(bench.now, bench.key, size);
-    bench.exchange->blob_opened(bench.now, *swarm, std::vector<StoredChunk>{});
-    bench.exchange->add_reader(bench.now, *swarm, ReaderId{1}, 0);
-    bench.exchange->session_opened(bench.now, first, bench.ann);
-    bench.exchange->session_opened(bench.now, second, bench.bob);
-    OpenMessage complete = open_message(bench.key);
-    complete.size = size;
-    complete.have.all = true;
-    bench.tell(first, complete);
-    (void)bench.exchange->block_received(bench.now, first,
-                                         {bench.key.tag(), ChunkIndex{0}, 0, 64 * KiB});
-    bench.exchange->chunk_verified(bench.now, *swarm, ChunkIndex{0}, first, ChunkVerdict::ok);
-    for (const bool is_committed : {false, true}) {
-      CAPTURE(is_committed);
-      if (is_committed) bench.exchange->blob_committed(bench.now, *swarm, true);
-      (void)bench.sent();
-      bench.tell(first,
-                 RelayMessage{bench.key.tag(), ChunkIndex{0}, 0, size, 7, {hop_name(bench.bob)}});
-      std::uint32_t bytes = 0;
-      for (const SendBlock& block : bench.take<SendBlock>()) {
-        CHECK(block.session == second);
-        CHECK(block.relayed);
-        bytes += block.length;
-      }
-      CHECK(bytes == size);
-    }
   }
 
   TEST_CASE("upstream is asked for what is not here, up to what is") {

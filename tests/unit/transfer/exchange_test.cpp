@@ -80,7 +80,7 @@ TEST_SUITE("transfer/exchange") {
     const Blob blob = net.make_blob(640 * KiB);  // a single chunk
     net.pull(0, blob);
     net.pull(1, blob);
-    net.run_for(1600ms);  // the first stripe has left
+    net.run_for(1600ms);  // the first piece has left
     net.pull(2, blob);
     REQUIRE(net.run_until([&] { return net.all_complete(blob); }, 20s));
     CHECK(net.origin().requests == 1);

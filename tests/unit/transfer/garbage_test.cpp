@@ -2,7 +2,6 @@
 // without bound, and honest work goes on.
 #include "../mutate.hpp"
 #include "fixed_view.hpp"
-#include "unit/transfer/relay/relay_hop.hpp"
 
 #include "base/limits.hpp"
 #include "base/prng.hpp"
@@ -54,6 +53,7 @@ std::vector<SessionMessage> messages_about(const SwarmKey& key, std::uint64_t si
   MidstatesMessage list{.tag = tag, .size = size, .first = 0, .total = layout.chunk_count() - 1};
   list.part.resize(list.total);
   list.prover = signer.public_key();
+  const CellSet cells({0, 128});
   return {OpenMessage{tag, key.digest, key.origin, size, some},
           OpenMessage{tag, key.digest, key.origin, size, {.all = true, .chunks = {}}},
           StateMessage{tag, size, some},
@@ -67,6 +67,13 @@ std::vector<SessionMessage> messages_about(const SwarmKey& key, std::uint64_t si
           crec,
           GetMidstatesMessage{tag},
           list,
+          HeadMessage{tag, size, {}, signer.public_key(), {}},
+          NeedMessage{tag, cells, cells, CellSet({128, 130}), cells, CellSet({0, 16}), {}, 4},
+          OfferMessage{tag, 1, cells, {{{4, 8}, 1}}, cells},
+          TakeMessage{tag, 1, {4, 8}, false, cells, 1},
+          WithdrawMessage{tag, {4, 8}},
+          CastMessage{tag, size, cells},
+          RetiredMessage{tag},
           CloseMessage{tag}};
 }
 
@@ -89,6 +96,16 @@ struct Attack {
     session = SessionId{peers};
     exchange->session_opened(now, *session, peer);
     swarm = exchange->open(now, wanted, 20 * MiB);
+    if (!is_reading) return;
+    for (const SwarmKey& key : {wanted, complete})
+      exchange->handle_control(now, *session, encode(messages_about(key, 20 * MiB)[0]));
+  }
+  /// From now on the swarm has a file and a reader, and each new session is a peer of both blobs.
+  void read() {
+    is_reading = true;
+    exchange->blob_opened(now, *swarm, std::vector<StoredChunk>{{ChunkIndex{2}, {}}});
+    exchange->add_reader(now, *swarm, ReaderId{1}, 0);
+    next_peer();
   }
   /// Bytes that the driver would have to send; lists are loaded, sends are reported.
   std::size_t drain() {
@@ -98,7 +115,11 @@ struct Attack {
       if (const auto* control = std::get_if<SendControl>(&*output)) {
         bytes += control->message.size();
       } else if (const auto* block = std::get_if<SendBlock>(&*output)) {
-        exchange->block_sent(now, block->session);
+        if (block->relayed) {
+          exchange->piece_sent(now, block->session, block->length);
+        } else {
+          exchange->block_sent(now, block->session);
+        }
       } else if (const auto* load = std::get_if<LoadMidstates>(&*output)) {
         exchange->midstates_loaded(now, load->digest, std::vector<Midstate>(79));
       } else if (std::holds_alternative<CloseSession>(*output)) {
@@ -114,6 +135,7 @@ struct Attack {
   FixedView view;
   std::unique_ptr<Exchange> exchange;
   std::uint64_t peers = 0;
+  bool is_reading = false;
   std::optional<SessionId> session;
   std::optional<SwarmId> swarm;
 };
@@ -132,7 +154,7 @@ Bytes claim_sample(std::size_t kind, const SwarmTag& tag) {
       ProgressMessage{1, 200 * MiB, false, {{claims[0], 1000}}},
       ReleaseMessage{1, {ExtentIndex{0}}, ReleaseMessage::Reason::elsewhere},
       UnwantMessage{1, true},
-      NewsMessage{3, 200 * MiB, {hop_name(identity_of(5).node_id())}, {identity_of(6).node_id()}},
+      NewsMessage{3, 200 * MiB, {short_name(identity_of(5).node_id())}, {identity_of(6).node_id()}},
       GrantMessage{4, claims},
       VoteMessage{5, {{claims[0], true}}}};
   return encode_claim({tag, bodies[kind % bodies.size()]});
@@ -143,6 +165,8 @@ Bytes claim_sample(std::size_t kind, const SwarmTag& tag) {
 TEST_SUITE("transfer/garbage") {
   TEST_CASE("mutations of every session message trip nothing, and each is worth a bounded answer") {
     Attack attack;
+    SUBCASE("without a reader") {}
+    SUBCASE("with a reader") { attack.read(); }
     std::vector<Bytes> samples;
     for (const SwarmKey& key : {wanted, complete}) {
       for (const auto& message : messages_about(key, 20 * MiB)) samples.push_back(encode(message));
@@ -331,21 +355,23 @@ TEST_SUITE("transfer/garbage") {
     }
   }
 
-  TEST_CASE("a stripe that is begun anew without end leaves by a bounded number of ways") {
-    Hop hop;
-    std::ptrdiff_t ways = 0;
-    for (std::uint32_t i = 0; i < 40; ++i) {
-      const Identity node = identity_of(i + 10);
-      hop.open(SessionId{i + 4}, node);
-      (void)hop.left();
-      hop.tell(
-          from_ann,
-          RelayMessage{
-              hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {hop_name(node.node_id())}});
-      if (i == 0) (void)hop.frame(0);
-      const Left left = hop.left();
-      ways += std::ranges::count_if(left, [](const auto& what) { return what.ends_with(" R"); });
+  TEST_CASE("a peer that offers without end and sends nothing is taken a bounded amount") {
+    Attack attack;
+    attack.read();
+    const CellSet all({0, 20 * MiB / cell_bytes});
+    std::uint64_t taken = 0;
+    for (std::uint32_t serial = 1; serial <= 2000; ++serial) {
+      attack.exchange->handle_control(attack.now, *attack.session,
+                                      encode(OfferMessage{wanted.tag(), serial, all, {}}));
+      while (const auto output = attack.exchange->poll_output()) {
+        const auto* control = std::get_if<SendControl>(&*output);
+        if (control == nullptr) continue;
+        const SessionMessage message = decode_session_message(control->message).value();
+        if (const auto* take = std::get_if<TakeMessage>(&message)) taken += take->piece.size();
+      }
     }
-    CHECK(ways == 16);
+    CHECK(taken > 0);
+    CHECK(taken < all.count() / 2);
+    attack.exchange->check_invariants();
   }
 }

@@ -29,10 +29,10 @@ SwarmRig::SwarmRig(const RigSetup& setup)
       context(config, self, view, claims, leases, Prng(1)),
       state(context, SwarmId{1}, key, now),
       proof(context, state),
-      relay(context, state, proof),
-      origin(context, state, relay),
-      pull(context, state, proof, relay),
-      control(context, state, proof, relay, origin, pull) {
+      pieces(context, state, proof),
+      origin(context, state, pieces),
+      pull(context, state, proof, pieces),
+      control(context, state, proof, pieces, origin, pull) {
   if (!setup.size) return;
   control.lifecycle.hint_size(now, *setup.size);
   state.blob.file_answered(true);
@@ -52,7 +52,6 @@ void SwarmRig::add_wanter(std::uint64_t n) {
   if (context.sessions.find(SessionId{n}) == nullptr)
     context.sessions.add(now, SessionId{n}, node(n));
   state.candidates.add(node(n), false);
-  state.candidates.refresh_row();
 }
 
 const SwarmPeer& SwarmRig::add_peer(std::uint64_t n, const std::vector<std::uint32_t>& chunks) {
@@ -62,9 +61,7 @@ const SwarmPeer& SwarmRig::add_peer(std::uint64_t n, const std::vector<std::uint
 }
 
 const SwarmPeer& SwarmRig::add_seeder(std::uint64_t n) {
-  const SwarmPeer& seeder = open_from(n, {true, {}});
-  state.candidates.refresh_row();
-  return seeder;
+  return open_from(n, {true, {}});
 }
 
 const SwarmPeer& SwarmRig::open_from(std::uint64_t n, const HaveMap& have) {
@@ -72,7 +69,7 @@ const SwarmPeer& SwarmRig::open_from(std::uint64_t n, const HaveMap& have) {
   const OpenMessage open{tag, key.digest, key.origin, state.blob.size(), have};
   const SwarmPeer& peer = *pull.connector.on_open(now, SessionId{n}, node(n), open);
   pull.tracker.replace_state(now, peer, open.size, have);
-  pull.tracker.count(now, peer);
+  pull.tracker.count(peer);
   return peer;
 }
 
@@ -116,28 +113,12 @@ void SwarmRig::adopt_list(std::uint64_t n) {
 CrecMessage SwarmRig::crec_from(std::uint64_t n, std::uint32_t chunk) const {
   const Crec crec =
       Crec::make(identity_of(n), proof.verifier.subject(ChunkIndex{chunk}), chunk_hash(blocks()));
-  return {tag,         ChunkIndex{chunk}, *state.blob.size(),     crec.hash,
-          crec.signer, crec.signature,    std::vector<HopName>{}, blocks()};
-}
-
-void SwarmRig::announce(std::uint64_t n, std::uint32_t chunk, std::uint32_t stripe,
-                        std::vector<HopName> next) {
-  control.relay_handler.on_relay(
-      now, SessionId{n}, node(n),
-      {tag, ChunkIndex{chunk}, stripe * block_bytes, *state.blob.size(), 7, std::move(next)});
+  return {tag,         ChunkIndex{chunk}, *state.blob.size(),       crec.hash,
+          crec.signer, crec.signature};
 }
 
 BlockFrame SwarmRig::frame(std::uint32_t chunk, std::uint32_t number, bool relayed) const {
-  return {tag, ChunkIndex{chunk}, number * frame_bytes, frame_bytes, relayed};
-}
-
-void SwarmRig::relay_from(std::uint64_t n, std::uint32_t chunk, std::uint32_t stripes,
-                          const std::vector<HopName>& next) {
-  constexpr std::uint32_t frames = block_bytes / frame_bytes;
-  for (std::uint32_t number = 0; number < stripes * frames; ++number) {
-    if (number % frames == 0) announce(n, chunk, number / frames, next);
-    (void)relay.stripes.on_relayed(now, SessionId{n}, frame(chunk, number));
-  }
+  return {tag, ChunkIndex{chunk}, number * cell_bytes, cell_bytes, relayed};
 }
 
 Download& SwarmRig::download_from(std::uint64_t n, std::uint32_t chunk) {

@@ -28,7 +28,7 @@ struct SwarmRig {
   explicit SwarmRig(const RigSetup& setup = {});
 
   [[nodiscard]] static NodeId node(std::uint64_t n) { return identity_of(n).node_id(); }
-  [[nodiscard]] static HopName hop(std::uint64_t n) { return hop_name(node(n)); }
+  [[nodiscard]] static ShortName hop(std::uint64_t n) { return short_name(node(n)); }
   /// Made-up hashes of a chunk's four blocks.
   [[nodiscard]] static std::vector<ChunkHash> blocks(std::uint8_t variant = 0);
 
@@ -49,15 +49,9 @@ struct SwarmRig {
   void adopt_list(std::uint64_t n);
   /// Node n's attestation of blocks().
   [[nodiscard]] CrecMessage crec_from(std::uint64_t n, std::uint32_t chunk) const;
-  /// Node n announces a stripe under serial 7.
-  void announce(std::uint64_t n, std::uint32_t chunk, std::uint32_t stripe,
-                std::vector<HopName> next = {});
   /// Frame `number` of a chunk.
   [[nodiscard]] BlockFrame frame(std::uint32_t chunk, std::uint32_t number,
                                  bool relayed = true) const;
-  /// Node n announces and sends the first `stripes` stripes of the chunk.
-  void relay_from(std::uint64_t n, std::uint32_t chunk, std::uint32_t stripes = 4,
-                  const std::vector<HopName>& next = {});
   /// Starts a download of the chunk from node n and delivers all its blocks.
   Download& download_from(std::uint64_t n, std::uint32_t chunk);
   /// Starts a claimed fetch of the chunks [first, end) of extent 0.
@@ -98,7 +92,7 @@ struct SwarmRig {
   ExchangeContext context;
   StateLayer state;
   ProofLayer proof;
-  RelayLayer relay;
+  PieceLayer pieces;
   OriginLayer origin;
   PullLayer pull;
   ControlLayer control;

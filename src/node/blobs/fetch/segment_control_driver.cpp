@@ -102,14 +102,6 @@ content::OriginAdvice SegmentControl::advise(const std::string& origin, std::uin
   return advice;
 }
 
-bool SegmentControl::is_segment_pulled(const std::string& origin, const Digest& stand_in) {
-  bool is_pulled = false;
-  shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
-    is_pulled = exchange.is_segment_pulled(now, origin, stand_in);
-  });
-  return is_pulled;
-}
-
 std::unique_ptr<mirror::UpstreamRequest> SegmentControl::govern(
     content::SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) {
   return std::make_unique<Request>(*this, std::move(purpose), std::move(request));

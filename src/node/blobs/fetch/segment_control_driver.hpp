@@ -23,7 +23,6 @@ class SegmentControl final : public content::OriginControl {
 
   [[nodiscard]] content::OriginAdvice advise(const std::string& origin,
                                              std::uint64_t bytes) override;
-  [[nodiscard]] bool is_segment_pulled(const std::string& origin, const Digest& stand_in) override;
   void container_misses(bool uses_origin, std::optional<Duration> took) override;
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> govern(
       content::SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) override;

@@ -40,10 +40,10 @@ struct ChunkBuffersFixture {
 
 /// Adds a second of traffic in frames. @return its end
 TimePoint receive_for_a_second(ReadBatching& batching, double bits_per_second) {
-  const Duration gap = from_seconds(8.0 * limits::relay_frame_bytes / bits_per_second);
+  const Duration gap = from_seconds(8.0 * limits::cell_bytes / bits_per_second);
   TimePoint now{};
   for (; now < TimePoint{} + std::chrono::seconds(1); now += gap)
-    batching.add(now, limits::relay_frame_bytes);
+    batching.add(now, limits::cell_bytes);
   return now;
 }
 

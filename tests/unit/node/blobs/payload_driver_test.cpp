@@ -267,7 +267,7 @@ TEST_SUITE("node/payload_driver") {
     const auto second = static_cast<std::uint32_t>(limits::block_bytes);
     Bytes wrong = chunk;
     wrong[second + 5] = std::byte{8};
-    for (const SessionId source : {transfer::relay_source, SessionId{9}}) {
+    for (const SessionId source : {transfer::piece_source, SessionId{9}}) {
       const auto verify = [&] {
         std::optional<std::pair<transfer::ChunkVerdict, std::vector<transfer::ChunkHash>>> answer;
         payload.verify_chunk(
@@ -282,7 +282,7 @@ TEST_SUITE("node/payload_driver") {
       REQUIRE(blocks.size() == right.size());
       for (std::size_t i = 0; i < right.size(); ++i) CHECK((blocks[i] == right[i]) == (i != 1));
       const bool is_kept = !buffered(payload, source, 0, 1).empty();
-      CHECK(is_kept == (source == transfer::relay_source));
+      CHECK(is_kept == (source == transfer::piece_source));
       if (!is_kept) continue;
       payload.receive_block(
           swarm, index, source, second,

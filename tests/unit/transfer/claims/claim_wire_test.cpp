@@ -24,7 +24,7 @@ TEST_SUITE("transfer/claim_wire") {
         ProgressMessage{1, std::nullopt, true, {{{ExtentIndex{2}, 3}, 4}}},
         ReleaseMessage{1, {ExtentIndex{2}, ExtentIndex{3}}, ReleaseMessage::Reason::elsewhere},
         UnwantMessage{1, true},
-        NewsMessage{1, 2, {hop_name(node)}, {node, node}, 1},
+        NewsMessage{1, 2, {short_name(node)}, {node, node}, 1},
         GrantMessage{1, {{ExtentIndex{2}, 3}}},
         VoteMessage{1, {{{ExtentIndex{2}, 3}, true}}},
         PermitAskMessage{1, 2, {tag, ExtentIndex{3}}, true},
@@ -75,7 +75,7 @@ TEST_SUITE("transfer/claim_wire") {
 
   TEST_CASE("limits plus one are refused") {
     SwarmTag tag;
-    NewsMessage crowd{1, 2, std::vector<HopName>(news_wanters_max + 1), {}};
+    NewsMessage crowd{1, 2, std::vector<ShortName>(news_wanters_max + 1), {}};
     CHECK(decode_claim(encode_claim({tag, crowd})).error() == BaseError::limit_exceeded);
     GrantMessage many{1, std::vector<ExtentClaim>(claims_per_message_max + 1)};
     CHECK(decode_claim(encode_claim({tag, many})).error() == BaseError::limit_exceeded);
@@ -107,7 +107,7 @@ TEST_SUITE("transfer/claim_wire") {
         UINT32_MAX};
     CHECK(encode_claim({tag, want}).size() <= 1200);
     const NewsMessage news{UINT64_MAX, UINT64_MAX >> 25U,
-                           std::vector<HopName>(news_wanters_max, hop_name(node)),
+                           std::vector<ShortName>(news_wanters_max, short_name(node)),
                            std::vector<NodeId>(news_holders_max, node)};
     CHECK(encode_claim({tag, news}).size() <= 1200);
     const PermitHoldMessage hold{

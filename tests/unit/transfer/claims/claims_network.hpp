@@ -113,7 +113,7 @@ class ClaimsNetwork {
     Bitfield done;
     bool started = false;
     bool knows_size = false;
-    std::set<HopName> known;  ///< others that want it
+    std::set<ShortName> known;  ///< others that want it
     bool fail_next = false;
     TimePoint start;
     std::uint64_t fetched = 0;

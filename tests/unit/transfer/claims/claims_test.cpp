@@ -134,19 +134,14 @@ TEST_SUITE("transfer/claims") {
     CHECK(network.messages() < 25'000);
   }
 
-  TEST_CASE(
-      "who came at the same moment is known within half a second: all to who fetches, most to "
-      "others") {
+  TEST_CASE("of those who came at the same moment, each knows enough peers within half a second") {
     ClaimsNetwork network({.nodes = 100, .seed = 3, .size = 256 * limits::extent_bytes});
     (void)network.run_until([] { return false; }, 500ms);
     std::size_t fetching = 0;
     for (std::size_t i = 0; i < 100; ++i) {
       CAPTURE(i);
-      if (network.fetching(i)) {
-        ++fetching;
-        CHECK(network.known(i) == 99);
-      }
-      CHECK(network.known(i) >= 80);
+      if (network.fetching(i)) ++fetching;
+      CHECK(network.known(i) >= 2 * limits::swarm_peers_out);
     }
     CHECK(fetching >= 1);
   }
@@ -477,7 +472,7 @@ TEST_SUITE("transfer/claims") {
     }
   }
 
-  TEST_CASE("who gets the blob slowly, or is not heard of, is told of and served last") {
+  TEST_CASE("who gets the blob slowly, or is not heard of, is served last") {
     TimePoint now{1000s};
     const auto node = [](int i) { return NodeId{.bytes = {static_cast<std::byte>(i)}}; };
     ClaimTable table(now, node(1));

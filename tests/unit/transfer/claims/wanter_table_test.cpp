@@ -17,7 +17,7 @@ using Contact = WanterTable::Contact;
 NodeId node(int number) { return {{static_cast<std::byte>(number)}}; }
 
 struct Wanters {
-  std::vector<NodeId> want(int number, std::uint64_t received, HopName banned = 0) {
+  std::vector<NodeId> want(int number, std::uint64_t received, ShortName banned = 0) {
     REQUIRE(table.touch(now, node(number), 1) == Contact::accepted);
     return table.record_want(now, node(number), {1, 1, 0, {}, {}, {}, received, banned}, fetched);
   }
@@ -52,8 +52,8 @@ TEST_SUITE("transfer/wanter_table") {
 
   TEST_CASE_FIXTURE(Wanters, "two accusers make a node slow until one of them retracts") {
     want(1, 0);
-    CHECK(want(2, 0, hop_name(node(1))).empty());
-    CHECK(want(3, 0, hop_name(node(1))) == std::vector{node(1)});
+    CHECK(want(2, 0, short_name(node(1))).empty());
+    CHECK(want(3, 0, short_name(node(1))) == std::vector{node(1)});
     CHECK(table.is_slow(now, node(1)));
     CHECK(want(3, 0).empty());
     CHECK_FALSE(table.is_slow(now, node(1)));

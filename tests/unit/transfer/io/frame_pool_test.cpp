@@ -14,7 +14,7 @@ TEST_SUITE("transfer/frame_pool") {
     frames.pop_back();
     CHECK(pool->spare_bytes() == 0);
     frames.clear();
-    CHECK(pool->allocate(limits::relay_frame_bytes).second.data() != first);
+    CHECK(pool->allocate(limits::cell_bytes).second.data() != first);
     CHECK(pool->allocate(limits::block_bytes).second.data() == first);
     while (frames.size() * limits::block_bytes < 2 * TcpTuning().spare_bytes_max)
       frames.push_back(pool->allocate(limits::block_bytes).first);

@@ -64,21 +64,11 @@ TEST_SUITE("transfer/session_inbox") {
     CHECK(rig.add(arrival(1)) == 1);
   }
 
-  TEST_CASE("wide stripes, and control messages and reports meanwhile, wait until half is full") {
-    InboxRig rig({.delay_max = std::chrono::hours(1),
-                  .wide_for = std::chrono::hours(1),
-                  .bytes_max = limits::MiB});
-    const SessionEvent control{SessionId{1}, ControlReceived{Bytes(10)}};
-    CHECK(rig.add(control) == 1);
-    CHECK(rig.add(arrival(1, 262'144, true)) == 0);
-    CHECK(rig.add(control) + rig.add(departure(true)) == 0);
-    CHECK(rig.add(arrival(1, 262'144, true)) == 4);
-  }
-
   TEST_CASE("an urgent event brings along those that wait") {
     const std::vector<SessionEvent> urgent{arrival(2),
                                            arrival(1, 100),
                                            arrival(1, 65'536, true),
+                                           arrival(1, 262'144, true),
                                            departure(true),
                                            {SessionId{1}, ControlReceived{}},
                                            {SessionId{1}, SessionEnded{}}};

@@ -19,6 +19,8 @@ TEST_SUITE("transfer/tcp_driver") {
     CHECK(a.opened.at(0).outgoing);
     CHECK(b.opened.at(0).peer == a.identity.node_id());
     CHECK_FALSE(b.opened.at(0).outgoing);
+    CHECK(a.driver.has_offers(a.opened[0].id));
+    CHECK(b.driver.has_offers(b.opened[0].id));
     a.driver.send_control(a.opened[0].id, to_bytes(as_bytes("ping")));
     a.driver.send_control(a.opened[0].id, Bytes(300'000, std::byte{1}));
     b.driver.send_control(b.opened[0].id, {});
@@ -64,6 +66,7 @@ TEST_SUITE("transfer/tcp_driver") {
     peer.send(stream);
     REQUIRE(run_until(context, [&] { return node.payloads.size() == 1; }));
     CHECK(as_text(node.controls.at(0)) == "slow");
+    CHECK_FALSE(node.driver.has_offers(node.opened.at(0).id));
   }
 
   TEST_CASE("a dial while a session is open or under way does nothing") {
@@ -228,51 +231,33 @@ TEST_SUITE("transfer/tcp_driver") {
     CHECK(a.driver.queued_bytes(id) == 0);
   }
 
-  TEST_CASE("a frame overtakes the prefetch frames of other blobs, but none of its own blob") {
-    asio::io_context context;
-    Node a(context);
-    Node b(context);
-    connect(context, a, b);
-    const auto send = [&](std::uint8_t blob, std::uint32_t chunk, bool is_prefetch) {
-      PayloadHeader header = header_of(chunk, 10);
-      header.tag.bytes[0] = std::byte{blob};
-      a.driver.send_payload(a.opened[0].id, header, payload_of(block(10)), is_prefetch);
-      return header;
-    };
-    const std::vector sent{send(1, 0, true), send(2, 1, true), send(3, 2, false),
-                           send(1, 3, false)};
-    REQUIRE(run_until(context, [&] { return b.payloads.size() == sent.size(); }));
-    CHECK(b.payloads == std::vector{sent[2], sent[0], sent[3], sent[1]});
-  }
-
-  TEST_CASE("stripes that come for a while are read now and then: all of them, and what follows") {
+  TEST_CASE("pieces arrive in order, and a session that is closed or not read holds up no other") {
     const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
     Node a(context, mode);
-    Node b(context, mode);
-    connect(context, a, b);
-    const SessionId id = a.opened[0].id;
-    PayloadHeader header = header_of(0, limits::relay_frame_bytes);
-    header.relayed = true;
+    Node reader(context, mode);
+    Node leaver(context, mode);
+    connect(context, a, reader);
+    a.dial(leaver);
+    REQUIRE(run_until(context, [&] { return a.opened.size() == 2; }));
+    SystemRandomSource random;
+    const Identity identity = Identity::generate(random);
+    RawPeer deaf(context, a.endpoint);
+    (void)deaf.shake(identity, random);
+    REQUIRE(run_until(context, [&] { return a.opened.size() == 3; }));
+    const auto bytes = block(65'536);
     std::vector<PayloadHeader> sent;
-    const auto bytes = block(limits::relay_frame_bytes);
-    // Far above ReadCoalescingTuning::rate_min, for several of its windows.
-    const auto end = std::chrono::steady_clock::now() + 400ms;
-    while (std::chrono::steady_clock::now() < end) {
-      header.chunk = ChunkIndex{static_cast<std::uint32_t>(sent.size())};
+    for (std::uint32_t i = 0; i < 300; ++i) {  // more than the sockets of one session hold
+      PayloadHeader header = header_of(i, 65'536);
+      header.relayed = true;
       sent.push_back(header);
-      a.driver.send_payload(id, header, payload_of(bytes));
-      context.restart();
-      context.run_for(2ms);
+      for (const std::size_t to : {2U, 1U, 0U})
+        a.driver.send_payload(a.opened[to].id, header, payload_of(bytes), 500us);
     }
-    REQUIRE(run_until(context, [&] { return b.payloads.size() >= sent.size(); }));
-    CHECK(b.payloads == sent);
-    context.restart();
-    context.run_for(250ms);  // over two windows without a stripe
-    a.driver.send_control(id, to_bytes(as_bytes("over")));
-    CHECK(run_until(context, [&] { return b.controls.size() == 1; }));
-    a.driver.close(id);
-    CHECK(run_until(context, [&] { return b.closed.size() == 1; }));
+    a.driver.close(a.opened[1].id);
+    REQUIRE(run_until(context, [&] { return reader.payloads.size() >= sent.size(); }));
+    CHECK(reader.payloads == sent);
+    CHECK(a.driver.queued_bytes(a.opened[2].id) > 0);
   }
 
   TEST_CASE("a dial right after close opens a new session") {

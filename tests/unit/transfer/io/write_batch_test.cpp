@@ -18,7 +18,7 @@ TEST_SUITE("transfer/write_batch") {
     batch.written(5ms, 100'000);
     CHECK(batch.bytes_max() == first);
     for (int i = 0; i < 10; ++i) batch.written(60ms, 100'000);
-    CHECK(batch.bytes_max() == limits::relay_frame_bytes);
+    CHECK(batch.bytes_max() == limits::cell_bytes);
     for (int i = 0; i < 10; ++i) batch.written(5ms, 100'000);
     CHECK(batch.bytes_max() == limits::session_write_batch_bytes);
   }

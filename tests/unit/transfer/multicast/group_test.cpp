@@ -251,9 +251,9 @@ TEST_SUITE("transfer/group") {
     EarlyFrames early;
     const SwarmTag wanted = SwarmKey{sha256_of(as_bytes("wanted")), "https://r:443"}.tag();
     const SwarmTag other = SwarmKey{sha256_of(as_bytes("other")), "https://r:443"}.tag();
-    const Bytes data(limits::relay_frame_bytes);
+    const Bytes data(limits::cell_bytes);
     const auto keep = [&](const SwarmTag& tag, std::uint32_t chunk) {
-      early.keep(start, {tag, ChunkIndex{chunk}, 0, limits::relay_frame_bytes, true}, data);
+      early.keep(start, {tag, ChunkIndex{chunk}, 0, limits::cell_bytes, true}, data);
     };
     for (std::uint32_t chunk = 0; chunk < 3; ++chunk) {
       keep(other, chunk);

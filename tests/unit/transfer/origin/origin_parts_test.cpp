@@ -126,11 +126,11 @@ TEST_SUITE("transfer/origin_requests") {
     CHECK(rig.state.assembler.is_unassigned(ChunkIndex{7}));
   }
 
-  TEST_CASE("a chunk is not leased while its frames are coming from another node") {
+  TEST_CASE("a chunk is not leased while its pieces are coming from another node") {
     SwarmRig rig;
     OriginRequests& requests = rig.origin.requests;
-    rig.add_wanter(2);
-    rig.relay_from(2, 5, 1);
+    REQUIRE(rig.state.arriving.begin(rig.now, ChunkIndex{5}));
+    rig.state.arriving.add(rig.now, ChunkIndex{5}, 0, 1);
     CHECK(!requests.lease(rig.now + 249ms, {5, 6}));
     CHECK(requests.lease(rig.now + 250ms, {5, 6}));
   }
@@ -148,7 +148,7 @@ TEST_SUITE("transfer/extent_fetcher") {
     CHECK(rig.emitted<StartFetch>().at(0).offset == 2 * SwarmRig::chunk_bytes);
     CHECK(rig.emitted<StartFetch>().at(0).length == 8 * SwarmRig::chunk_bytes);
     SUBCASE("and starts again when that peer is gone") {
-      rig.pull.connector.member_gone(rig.now, SwarmRig::node(2));
+      rig.pull.connector.member_gone(SwarmRig::node(2));
       extents.refetch_skipped(rig.now);
       extents.advance(rig.now);
       CHECK(rig.emitted<CancelFetch>().size() == 1);
@@ -262,50 +262,26 @@ TEST_SUITE("transfer/claim_demand") {
   }
 }
 
-TEST_SUITE("transfer/fetch_publisher") {
-  TEST_CASE("fetched bytes leave before their chunk is complete, under the claim's attempt") {
-    SwarmRig rig;
-    FetchPublisher& publisher = rig.origin.publisher;
-    rig.add_wanter(2);
-    rig.state.held.note_grant(ExtentIndex{0}, 3);
-    publisher.bytes_fetched(rig.now, rig.fetch(0, 64), ChunkIndex{0}, block_bytes + frame_bytes);
-    CHECK(rig.sent<RelayMessage>(2).size() == 2);
-    CHECK(rig.sent<RelayMessage>(2).at(0).attempt == 3);
-    CHECK(rig.emitted<SendBlock>().size() == 5);
-  }
-
-  TEST_CASE("chunks that were fetched before any wanter came leave the fetcher once") {
-    SwarmRig rig;
-    constexpr std::uint32_t chunks = 16;
-    for (std::uint32_t chunk = 0; chunk < chunks; ++chunk) {
-      rig.store(chunk);
-      rig.origin.publisher.chunk_stored(rig.now, ChunkIndex{chunk}, fetch_source,
-                                        SwarmRig::blocks());
+TEST_SUITE("transfer/fetched_cells") {
+  TEST_CASE("fetched cells are offered before their chunk is complete, unless relays is off") {
+    for (const bool relays : {true, false}) {
+      CAPTURE(relays);
+      SwarmRig rig({.config = {.relays = relays}});
+      PiecePublisher& publisher = rig.pieces.offers.publisher();
+      rig.add_peer(2);
+      const CellRun cells = cells_of(rig.state.blob.layout(), ChunkIndex{0});
+      rig.context.offers.handle(rig.now, SessionId{2}, NeedMessage{rig.tag, CellSet(cells)});
+      (void)publisher.bytes_fetched(rig.fetch(0, 64), ChunkIndex{0}, SwarmRig::chunk_bytes - 1);
+      rig.context.offers.settle(rig.now);
+      CHECK(rig.sent<OfferMessage>(2).empty() == !relays);
+      for (const OfferMessage& offer : rig.sent<OfferMessage>(2))
+        CHECK(!offer.cells.contains(cells.end - 1));  // it travels with the attestation
+      if (relays) continue;
+      rig.store(0);
+      publisher.chunk_stored(ChunkIndex{0}, true);
+      rig.context.offers.settle(rig.now);
+      CHECK(!rig.sent<OfferMessage>(2).empty());
     }
-    rig.relay.forwarder.serve_joiners(rig.now += 1500ms);
-    for (std::uint64_t joiner = 2; joiner <= 7; ++joiner) {
-      rig.add_wanter(joiner);
-      rig.add_peer(joiner);
-      rig.relay.forwarder.serve_joiners(rig.now += 50ms);
-    }
-    const RequestMessage request{rig.tag, ChunkIndex{0}, 0, block_bytes, false};
-    rig.pull.server.on_request(rig.now, SessionId{7}, SwarmRig::node(7), request);
-    CHECK(rig.sent<BusyMessage>(7).size() == 1);
-    std::uint64_t bytes = 0;
-    for (const SendBlock& block : rig.emitted<SendBlock>()) bytes += block.length;
-    CHECK(bytes == std::uint64_t{chunks} * SwarmRig::chunk_bytes);
-    rig.clear_outputs();
-    rig.pull.server.on_request(rig.now + 1s, SessionId{7}, SwarmRig::node(7), request);
-    CHECK(rig.emitted<SendBlock>().size() == 1);  // the stripe may have been lost
-  }
-
-  TEST_CASE("a bypass's chunk is published only if no peer has it") {
-    SwarmRig rig;
-    FetchPublisher& publisher = rig.origin.publisher;
-    rig.add_peer(2, {5});
-    CHECK(!publisher.is_published(rig.now, FetchKind::bypass, ChunkIndex{5}));
-    CHECK(publisher.is_published(rig.now, FetchKind::bypass, ChunkIndex{6}));
-    CHECK(publisher.is_published(rig.now, FetchKind::claimed, ChunkIndex{5}));
   }
 }
 

@@ -23,14 +23,14 @@ struct PrefetchRig : SwarmRig {
 
   /// The share of a minute in which the prefetch pauses. It has a link of 20 MB/s, of which a
   /// waiting client gets 2 MB/s beside it, and `rate_alone` without it.
-  double paused_share(std::uint64_t rate_alone) {
+  double paused_share(std::uint64_t rate_alone, bool is_fetching = false) {
     int paused = 0;
     for (int tick = 0; tick < 600; ++tick, now += 100ms) {
       const bool is_paused = state.pause.is_paused(now);
       context.downlink.received(now, is_paused ? 0 : 1'800'000, true, true);
       context.downlink.received(now, is_paused ? rate_alone / 10 : 200'000, true, false);
       context.downlink.reader_waits(now);
-      state.pause.tick(now);
+      state.pause.tick(now, is_fetching);
       paused += is_paused ? 1 : 0;
     }
     return paused / 600.0;
@@ -52,9 +52,14 @@ TEST_SUITE("transfer/precedence") {
     const double share = paused_share(20'000'000);
     CHECK(share > 0.75);
     CHECK(share < 0.95);
-    CHECK(last_notice() == Notice::yield);
+    CHECK(emitted<SendClaim>().empty());  // the others need not pause unless it fetches
     state.pause.tick(now += 300ms);
     CHECK_FALSE(state.pause.is_paused(now));
+  }
+
+  TEST_CASE_FIXTURE(PrefetchRig, "a prefetch that fetches asks the others to pause with it") {
+    CHECK(paused_share(20'000'000, true) > 0.75);
+    CHECK(last_notice() == Notice::yield);
   }
 
   TEST_CASE_FIXTURE(PrefetchRig, "a client that is slow for another reason leaves it the link") {
@@ -105,19 +110,6 @@ TEST_SUITE("transfer/precedence") {
     CHECK(downlink.is_busy(now, {1ms, 20e6}));
     CHECK_FALSE(downlink.is_busy(now, {1ms, 90e6}));
     CHECK_FALSE(downlink.is_busy(now + 500ms, {1ms, 20e6}));
-  }
-
-  TEST_CASE_FIXTURE(PrefetchRig, "a holder frees its uplink for a taker whose client waits") {
-    const SwarmTag image{{std::byte{1}}};
-    context.uplink.requested(now, node(2), tag, limits::MiB);
-    context.uplink.awaited(now, node(3), image);
-    CHECK(emitted<SendClaim>().empty());  // it has requested nothing
-    context.uplink.requested(now, node(3), image, limits::block_bytes);
-    context.uplink.awaited(now, node(3), image);
-    CHECK(emitted<SendClaim>().size() == 1);
-    CHECK(last_notice() == Notice::yield);
-    state.pause.tick(now);
-    CHECK(state.pause.is_paused(now));
   }
 
   TEST_CASE("a notice is its kind and the tag, and does not decode when it is cut") {

@@ -52,7 +52,7 @@ TEST_SUITE("transfer/newcomers") {
                                   0,
                                   hop.layout.size(),
                                   serial,
-                                  {hop_name(next.node_id())}});
+                                  {short_name(next.node_id())}});
     };
     tell(from_ann, 7, hop.bob);
     CHECK(hop.frame(0).has_value());
@@ -91,7 +91,7 @@ TEST_SUITE("transfer/newcomers") {
                                   0,
                                   hop.layout.size(),
                                   no_bytes,
-                                  {hop_name(hop.carol.node_id())}});
+                                  {short_name(hop.carol.node_id())}});
     CHECK(hop.left().empty());
     hop.tell(from_ann, RelayMessage{hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {}});
     CHECK(hop.frame(0).has_value());

@@ -5,7 +5,7 @@
 #include "unit/transfer/fixed_view.hpp"
 
 #include "base/limits.hpp"
-#include "transfer/relay/relay.hpp"
+#include "transfer/chunk.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -31,14 +31,14 @@ inline constexpr SessionId from_ann{1}, to_bob{2}, to_carol{3};
 using Left = std::vector<std::string>;
 
 /// From whom to whom a stripe goes when all can be reached. @param fan  of `from` itself
-inline std::vector<std::pair<HopName, HopName>> copies_of(HopName from,
-                                                          const std::vector<HopName>& hops,
-                                                          std::size_t fan = relay_fan) {
-  std::vector<std::pair<HopName, HopName>> copies;
+inline std::vector<std::pair<ShortName, ShortName>> copies_of(ShortName from,
+                                                              const std::vector<ShortName>& hops,
+                                                              std::size_t fan = relay_fan) {
+  std::vector<std::pair<ShortName, ShortName>> copies;
   if (hops.empty()) return copies;
   const auto branches = fan == 1 ? std::vector{RelayBranch{hops, {}, 0}} : split_hops(hops);
   for (const RelayBranch& branch : branches) {
-    const HopName to = branch.rest.front();
+    const ShortName to = branch.rest.front();
     copies.emplace_back(from, to);
     const auto behind = copies_of(to, {branch.rest.begin() + 1, branch.rest.end()});
     copies.insert(copies.end(), behind.begin(), behind.end());
@@ -69,12 +69,12 @@ struct Hop {
     tell(session, OpenMessage{key.tag(), key.digest, key.origin, layout.size(), {}});
   }
   /// Four more that want the blob, on sessions 4 to 7. Returns all six, Bob and Carol first.
-  std::vector<HopName> open_four_more() {
-    std::vector<HopName> hops{hop_name(bob.node_id()), hop_name(carol.node_id())};
+  std::vector<ShortName> open_four_more() {
+    std::vector<ShortName> hops{short_name(bob.node_id()), short_name(carol.node_id())};
     for (std::uint32_t session = 4; session <= 7; ++session) {
       const Identity node = identity_of(session + 6);
       open(SessionId{session}, node);
-      hops.push_back(hop_name(node.node_id()));
+      hops.push_back(short_name(node.node_id()));
     }
     return hops;
   }
@@ -87,7 +87,7 @@ struct Hop {
                                 0,
                                 layout.size(),
                                 7,
-                                {hop_name(bob.node_id()), 1, 2, 3, hop_name(carol.node_id())}});
+                                {short_name(bob.node_id()), 1, 2, 3, short_name(carol.node_id())}});
   }
   std::optional<BlockBuffer> frame(std::uint32_t offset) {
     return exchange->block_received(now, from_ann,
@@ -135,7 +135,7 @@ struct Hop {
     while (auto output = exchange->poll_output()) {
       if (const auto* block = std::get_if<SendBlock>(&*output)) {
         CHECK(block->relayed);
-        CHECK(block->source == relay_source);
+        CHECK(block->source == piece_source);
         list.push_back(std::to_string(to_value(block->session)) + " B" +
                        std::to_string(block->offset / KiB));
       } else if (const auto* sent = std::get_if<SendControl>(&*output)) {
@@ -190,10 +190,10 @@ struct Hop {
                                head_hash,
                                head.signer,
                                head.signature,
-                               {hop_name(bob.node_id())}});
+                               {short_name(bob.node_id())}});
   }
   /// Dave took chunk 0 from upstream: his word for it comes from Ann, after the stripes.
-  void tell_crec(const std::vector<HopName>& next = {}) {
+  void tell_crec(const std::vector<ShortName>& next = {}) {
     const std::vector<ChunkHash> blocks = stripes(0);
     const Crec crec =
         Crec::make(dave, {"waggle", key.origin, key.digest, layout.size(), {}}, chunk_hash(blocks));
@@ -208,13 +208,13 @@ struct Hop {
       const auto begin = static_cast<std::uint32_t>(stripe * limits::block_bytes);
       tell(from_ann,
            RelayMessage{
-               key.tag(), ChunkIndex{0}, begin, layout.size(), 7, {hop_name(bob.node_id())}});
+               key.tag(), ChunkIndex{0}, begin, layout.size(), 7, {short_name(bob.node_id())}});
       for (std::uint32_t at = 0; at < limits::block_bytes; at += 16 * KiB) (void)frame(begin + at);
     }
     (void)left();
     tell_crec();
     CHECK(left() == Left{"V"});
-    exchange->chunk_verified(now, swarm, ChunkIndex{0}, relay_source,
+    exchange->chunk_verified(now, swarm, ChunkIndex{0}, piece_source,
                              variant == 0 ? ChunkVerdict::ok : ChunkVerdict::mismatch,
                              stripes(variant));
   }

@@ -18,7 +18,7 @@ namespace {
 
 /// Ann sends a whole stripe for six nodes. Returns who is told to pass it on.
 std::vector<SessionId> take_stripe(Hop& hop, std::uint32_t chunk,
-                                   const std::vector<HopName>& hops) {
+                                   const std::vector<ShortName>& hops) {
   hop.tell(from_ann, RelayMessage{hop.key.tag(), ChunkIndex{chunk}, 0, hop.layout.size(), 7, hops});
   for (std::uint32_t at = 0; at < limits::block_bytes; at += 16 * KiB) {
     (void)hop.exchange->block_received(hop.now, from_ann,
@@ -83,7 +83,7 @@ TEST_SUITE("transfer/relay_load") {
     for (const bool takes : {false, true}) {
       CAPTURE(takes);
       Hop hop;
-      const std::vector<HopName> hops = hop.open_four_more();
+      const std::vector<ShortName> hops = hop.open_four_more();
       hop.now += 1s;
       hop.exchange->relay_sent(hop.now, to_carol, 64 * MiB);  // a fast uplink
       CHECK(take_stripe(hop, 0, hops) == std::vector{to_bob});
@@ -98,7 +98,7 @@ TEST_SUITE("transfer/relay_load") {
 
   TEST_CASE("what a node was to pass on that turns out to be slow, another one does") {
     Hop hop;
-    const std::vector<HopName> hops = hop.open_four_more();
+    const std::vector<ShortName> hops = hop.open_four_more();
     CHECK(take_stripe(hop, 0, hops) == std::vector{to_bob});
     hop.view.members = {hop.bob.node_id(), hop.carol.node_id()};
     hop.exchange->members_changed(hop.now);
@@ -121,7 +121,7 @@ TEST_SUITE("transfer/relay_load") {
     for (const bool fetches : {false, true}) {
       CAPTURE(fetches);
       Hop hop;
-      const std::vector<HopName> hops = hop.open_four_more();
+      const std::vector<ShortName> hops = hop.open_four_more();
       hop.take_chunk();
       hop.exchange->relay_sent(hop.now, to_bob, 256 * KiB);
       hop.exchange->move_reader(hop.now, hop.swarm, ReaderId{1}, 256 * KiB);
@@ -370,16 +370,16 @@ TEST_SUITE("transfer/relay_load") {
 
   TEST_CASE("the work of slow nodes is shared evenly, however many the others are") {
     std::vector<NodeId> others{identity_of(2).node_id()};
-    const HopName slow = hop_name(others.front());
+    const ShortName slow = short_name(others.front());
     for (std::uint32_t fit = 1; fit <= 64; ++fit) {
       CAPTURE(fit);
       others.push_back(identity_of(fit + 2).node_id());
       std::sort(others.begin(), others.end());
       RelayRow row(SwarmTag{}, identity_of(1).node_id());
       row.set_others(others);
-      std::map<HopName, std::size_t> copies;
+      std::map<ShortName, std::size_t> copies;
       for (std::uint64_t stripe = 0; stripe < fit * relay_fan; ++stripe) {
-        const auto hops = row.hops(stripe, [&](HopName hop) { return hop == slow; });
+        const auto hops = row.hops(stripe, [&](ShortName hop) { return hop == slow; });
         for (const auto& [from, to] : copies_of(hops.front(), {hops.begin() + 1, hops.end()}))
           ++copies[from];
       }

@@ -101,7 +101,7 @@ TEST_SUITE("transfer/relay_topology") {
     RelayTopology& topology = rig.relay.topology;
     rig.add_seeder(2);
     rig.add_wanter(4);
-    std::vector<HopName> rest{SwarmRig::hop(2), SwarmRig::hop(3), SwarmRig::hop(4)};
+    std::vector<ShortName> rest{SwarmRig::hop(2), SwarmRig::hop(3), SwarmRig::hop(4)};
     CHECK(topology.next_hop(rig.now, rest) == SessionId{4});
     CHECK(rest == std::vector{SwarmRig::hop(3)});
     CHECK(rig.emitted<EnsureSession>().at(0).node == SwarmRig::node(3));

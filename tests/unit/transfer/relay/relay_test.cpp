@@ -4,8 +4,8 @@
 
 #include "base/limits.hpp"
 #include "base/prng.hpp"
+#include "transfer/chunk.hpp"
 #include "transfer/claims/claim_wire.hpp"
-#include "transfer/relay/relay.hpp"
 #include "transfer/session/session_message.hpp"
 
 #include <doctest/doctest.h>
@@ -40,10 +40,10 @@ TEST_SUITE("transfer/relay") {
       "a list of hops reaches each once, in few steps, and who passes it on does so three times") {
     for (const std::size_t count : {1U, 2U, 3U, 4U, 6U, 7U, 30U, 31U, 126U, 999U, 1023U}) {
       CAPTURE(count);
-      std::vector<HopName> hops;
-      for (std::size_t i = 1; i <= count; ++i) hops.push_back(static_cast<HopName>(i));
-      std::map<HopName, std::size_t> sent, depth;
-      const HopName root = 0;
+      std::vector<ShortName> hops;
+      for (std::size_t i = 1; i <= count; ++i) hops.push_back(static_cast<ShortName>(i));
+      std::map<ShortName, std::size_t> sent, depth;
+      const ShortName root = 0;
       for (const auto& [from, to] : copies_of(root, hops)) {
         ++sent[from];
         CHECK(depth.emplace(to, depth[from] + 1).second);
@@ -70,18 +70,19 @@ TEST_SUITE("transfer/relay") {
         others.erase(others.begin() + static_cast<std::ptrdiff_t>(sender));
         RelayRow row(tag, nodes[sender]);
         row.set_others(others);
-        std::map<HopName, std::size_t> sent;
+        std::map<ShortName, std::size_t> sent;
         for (std::uint64_t stripe = 0; stripe < 4 * count; ++stripe) {
           const auto hops = row.hops(stripe);
-          REQUIRE(std::set<HopName>(hops.begin(), hops.end()).size() == count - 1);
-          for (const auto& [from, to] : copies_of(hop_name(nodes[sender]), hops, 1)) ++sent[from];
+          REQUIRE(std::set<ShortName>(hops.begin(), hops.end()).size() == count - 1);
+          for (const auto& [from, to] : copies_of(short_name(nodes[sender]), hops, 1)) ++sent[from];
           // Three copies in each three stripes: as fast as they come.
           const auto busiest =
               std::max_element(sent.begin(), sent.end(),
                                [](const auto& x, const auto& y) { return x.second < y.second; });
           if (busiest->second > stripe + 8) FAIL("too much for ", busiest->first, " at ", stripe);
         }
-        for (const NodeId& other : others) CHECK(sent[hop_name(other)] >= 4 * (count - 2) * 9 / 10);
+        for (const NodeId& other : others)
+          CHECK(sent[short_name(other)] >= 4 * (count - 2) * 9 / 10);
       }
     }
   }
@@ -93,14 +94,14 @@ TEST_SUITE("transfer/relay") {
     std::sort(others.begin(), others.end());
     RelayRow row(tag, identity_of(1).node_id());
     row.set_others(others);
-    std::map<HopName, std::set<HopName>> met;
+    std::map<ShortName, std::set<ShortName>> met;
     for (std::uint64_t stripe = 0; stripe < 64; ++stripe) {
       for (const auto& [from, to] : copies_of(0, row.hops(stripe), 1)) {
         met[from].insert(to);
         met[to].insert(from);
       }
     }
-    for (const NodeId& other : others) CHECK(met[hop_name(other)].size() <= 40);
+    for (const NodeId& other : others) CHECK(met[short_name(other)].size() <= 40);
     CHECK(row.neighbours().size() == 6);
   }
 
@@ -109,8 +110,8 @@ TEST_SUITE("transfer/relay") {
     auto& members = hop.view.members;
     for (std::uint32_t i = 10; i < 210; ++i) members.push_back(identity_of(i).node_id());
     std::sort(members.begin(), members.end());
-    std::vector<HopName> strangers;
-    for (const NodeId& member : members) strangers.push_back(hop_name(member));
+    std::vector<ShortName> strangers;
+    for (const NodeId& member : members) strangers.push_back(short_name(member));
     (void)hop.left();
     hop.tell(from_ann,
              RelayMessage{hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, strangers});
@@ -127,12 +128,12 @@ TEST_SUITE("transfer/relay") {
     nodes[0].bytes[0] = std::byte{1};
     nodes[1].bytes[0] = nodes[2].bytes[0] = std::byte{2};
     nodes[2].bytes[15] = std::byte{9};
-    CHECK(node_named(nodes, hop_name(nodes[0])) == nodes[0]);
-    CHECK_FALSE(node_named(nodes, hop_name(nodes[1])).has_value());  // two have it
+    CHECK(node_named(nodes, short_name(nodes[0])) == nodes[0]);
+    CHECK_FALSE(node_named(nodes, short_name(nodes[1])).has_value());  // two have it
     CHECK_FALSE(node_named(nodes, 77).has_value());
     CHECK_FALSE(node_named({}, 77).has_value());
     nodes.pop_back();
-    CHECK(node_named(nodes, hop_name(nodes[1])) == nodes[1]);
+    CHECK(node_named(nodes, short_name(nodes[1])) == nodes[1]);
   }
 
   TEST_CASE("a cold blob: nearly all that the others get of a chunk comes down chains, once") {
@@ -239,7 +240,7 @@ TEST_SUITE("transfer/relay") {
     Hop hop;
     hop.announce();
     (void)hop.left();
-    CHECK(hop.frame(0) == BlockBuffer{hop.swarm, relay_source});
+    CHECK(hop.frame(0) == BlockBuffer{hop.swarm, piece_source});
     CHECK(hop.left() == Left{"2 R", "2 B0"});
     CHECK(hop.frame(16 * KiB).has_value());
     CHECK(hop.left() == Left{"2 B16"});
@@ -305,17 +306,17 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("who begins a stripe anew has others come after this node, too") {
     Hop hop;
-    const auto tell = [&](SessionId from, std::vector<HopName> next) {
+    const auto tell = [&](SessionId from, std::vector<ShortName> next) {
       hop.tell(from, RelayMessage{hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7,
                                   std::move(next)});
     };
-    tell(from_ann, {hop_name(hop.bob.node_id())});
+    tell(from_ann, {short_name(hop.bob.node_id())});
     (void)hop.frame(0);
     CHECK(hop.left() == Left{"2 R", "2 B0"});
     hop.close(from_ann);  // Carol came after another one, who is gone, too
     hop.open(SessionId{4}, hop.dave);
     (void)hop.left();
-    tell(SessionId{4}, {hop_name(hop.bob.node_id()), hop_name(hop.carol.node_id())});
+    tell(SessionId{4}, {short_name(hop.bob.node_id()), short_name(hop.carol.node_id())});
     CHECK(hop.left() == Left{"3 R", "3 B0"});
   }
 
@@ -331,10 +332,12 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("a hop whose session ends has its stripe and the head again when another opens") {
     Hop hop;
-    hop.tell(
-        from_ann,
-        RelayMessage{
-            hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {hop_name(hop.bob.node_id())}});
+    hop.tell(from_ann, RelayMessage{hop.key.tag(),
+                                    ChunkIndex{0},
+                                    0,
+                                    hop.layout.size(),
+                                    7,
+                                    {short_name(hop.bob.node_id())}});
     (void)hop.frame(0);
     hop.tell_head(hop.head_hash);
     CHECK(hop.left() == Left{"2 R", "2 B0", "2 H", "H"});
@@ -346,7 +349,7 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("a hop that is behind sends a stripe once, and another one does the rest") {
     Hop hop;
-    const std::vector<HopName> hops = hop.open_four_more();
+    const std::vector<ShortName> hops = hop.open_four_more();
     const auto ways = [&](std::uint32_t chunk) {
       hop.tell(from_ann,
                RelayMessage{hop.key.tag(), ChunkIndex{chunk}, 0, hop.layout.size(), 7, hops});
@@ -370,7 +373,7 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("on a slow link the work of a turn does not put a hop behind") {
     Hop hop;
-    const std::vector<HopName> hops = hop.open_four_more();
+    const std::vector<ShortName> hops = hop.open_four_more();
     const auto ways = [&](std::uint32_t chunk) {
       hop.tell(from_ann,
                RelayMessage{hop.key.tag(), ChunkIndex{chunk}, 0, hop.layout.size(), 7, hops});
@@ -390,10 +393,12 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("who came after a node has the rest of a stripe from it, however its chunk came") {
     Hop hop;
-    hop.tell(
-        from_ann,
-        RelayMessage{
-            hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {hop_name(hop.bob.node_id())}});
+    hop.tell(from_ann, RelayMessage{hop.key.tag(),
+                                    ChunkIndex{0},
+                                    0,
+                                    hop.layout.size(),
+                                    7,
+                                    {short_name(hop.bob.node_id())}});
     (void)hop.frame(0);
     CHECK(hop.left() == Left{"2 R", "2 B0"});
     const FetchId fetch = hop.wait_for_own_fetch();
@@ -422,7 +427,7 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("who gets the blob slowly gets stripes and passes none on") {
     Hop hop;
-    const std::vector<HopName> hops = hop.open_four_more();
+    const std::vector<ShortName> hops = hop.open_four_more();
     // Who is told to pass a stripe on: Bob by the list, as long as he is as fast as the others.
     const auto inner = [&](std::uint32_t chunk) {
       (void)hop.left();
@@ -457,12 +462,13 @@ TEST_SUITE("transfer/relay") {
     hop.sleep(300ms);
     CHECK(hop.left() == Left{"3 R", "3 B0"});
     hop.exchange->relay_sent(hop.now, to_carol, 16 * KiB);
-    hop.tell(from_ann, RelayMessage{hop.key.tag(),
-                                    ChunkIndex{1},
-                                    0,
-                                    hop.layout.size(),
-                                    8,
-                                    {hop_name(hop.bob.node_id()), hop_name(hop.carol.node_id())}});
+    hop.tell(from_ann,
+             RelayMessage{hop.key.tag(),
+                          ChunkIndex{1},
+                          0,
+                          hop.layout.size(),
+                          8,
+                          {short_name(hop.bob.node_id()), short_name(hop.carol.node_id())}});
     (void)hop.exchange->block_received(hop.now, from_ann,
                                        {hop.key.tag(), ChunkIndex{1}, 0, 16 * KiB, true});
     CHECK(hop.left() == Left{"3 R", "3 B0"});
@@ -489,7 +495,7 @@ TEST_SUITE("transfer/relay") {
         hop.sleep(60ms);
       }
       hop.tell_crec();
-      hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, relay_source,
+      hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, piece_source,
                                    ChunkVerdict::ok, Hop::stripes(0));
       hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{1}}});
       for (std::uint32_t i = 16; i < 20; ++i) frame(from_ann, i);
@@ -540,11 +546,11 @@ TEST_SUITE("transfer/relay") {
   TEST_CASE("a stripe's list has each zone in one piece, the sender's first") {
     const SwarmTag tag = SwarmKey{sha256_of(as_bytes("x")), "https://r:443"}.tag();
     std::vector<NodeId> others;
-    std::map<HopName, std::uint64_t> zones;
+    std::map<ShortName, std::uint64_t> zones;
     std::map<NodeId, std::uint64_t> zone_of;
     for (std::uint32_t i = 1; i <= 120; ++i) {
       const NodeId node = identity_of(i).node_id();
-      zones[hop_name(node)] = zone_of[node] = i % 4;
+      zones[short_name(node)] = zone_of[node] = i % 4;
       if (i > 1) others.push_back(node);
     }
     std::sort(others.begin(), others.end());
@@ -554,7 +560,7 @@ TEST_SUITE("transfer/relay") {
     constexpr std::uint64_t stripes = 120;
     for (std::uint64_t stripe = 0; stripe < stripes; ++stripe) {
       std::vector<std::uint64_t> order;
-      for (const HopName hop : row.hops(stripe)) order.push_back(zones.at(hop));
+      for (const ShortName hop : row.hops(stripe)) order.push_back(zones.at(hop));
       REQUIRE(order.size() == others.size());
       CHECK(order.front() == zone_of.at(self));
       CHECK(std::unique(order.begin(), order.end()) - order.begin() == 4);
@@ -564,7 +570,7 @@ TEST_SUITE("transfer/relay") {
     row.set_others(others, true);
     std::size_t leaving = 0;
     for (std::uint64_t stripe = 0; stripe < stripes; ++stripe) {
-      for (const auto& [from, to] : copies_of(hop_name(self), row.hops(stripe), 1))
+      for (const auto& [from, to] : copies_of(short_name(self), row.hops(stripe), 1))
         leaving += zones.at(from) != zones.at(to) ? 1 : 0;
     }
     CHECK(leaving <= stripes * others.size() / 3);

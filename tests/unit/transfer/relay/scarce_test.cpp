@@ -111,7 +111,7 @@ TEST_SUITE("transfer/scarce") {
       if (asked.empty()) asked = requests(hop);
       REQUIRE_FALSE(asked.empty());
       const bool is_shared = others == 0;
-      CHECK(asked[0].length == (is_shared ? limits::relay_frame_bytes : limits::block_bytes));
+      CHECK(asked[0].length == (is_shared ? limits::cell_bytes : limits::block_bytes));
     }
   }
 

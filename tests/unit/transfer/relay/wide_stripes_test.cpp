@@ -1,5 +1,5 @@
 // Stripes of several blocks at a node between wide and narrow sessions.
-#include "transfer/relay/relay.hpp"
+#include "transfer/chunk.hpp"
 #include "unit/transfer/relay/relay_hop.hpp"
 
 using namespace waggle;
@@ -25,7 +25,7 @@ struct WideHop : Hop {
   void announce_wide(SessionId from, const NodeId& next) {
     tell(from,
          RelayMessage{
-             key.tag(), ChunkIndex{0}, 0, layout.size(), 7, {hop_name(next)}, 1, false, width});
+             key.tag(), ChunkIndex{0}, 0, layout.size(), 7, {short_name(next)}, 1, false, width});
   }
   std::optional<BlockBuffer> give(SessionId from, std::uint32_t offset, std::uint32_t length) {
     return exchange->block_received(now, from, {key.tag(), ChunkIndex{0}, offset, length, true});

@@ -18,7 +18,7 @@ const HashMark right_hash = hash_mark(chunk_hash(Hop::stripes(0)));
 constexpr auto second = static_cast<std::uint32_t>(limits::block_bytes);
 
 void say_right(Hop& hop) {
-  hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, relay_source, ChunkVerdict::ok,
+  hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, piece_source, ChunkVerdict::ok,
                                Hop::stripes(0));
 }
 
@@ -93,7 +93,7 @@ TEST_SUITE("transfer/wrong_stripes") {
     hop.tell_crec();
     std::vector<ChunkHash> hashes = Hop::stripes(2);
     hashes[3][0] = std::byte{2};
-    hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, relay_source,
+    hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, piece_source,
                                  ChunkVerdict::mismatch, hashes);
     hop.tell(to_carol, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
     hop.tell(from_ann, RelayVouchMessage{hop.key.tag(), ChunkIndex{0}, 7, 0b0111, right_hash});
@@ -133,7 +133,7 @@ TEST_SUITE("transfer/wrong_stripes") {
       for (std::uint32_t at = 0; at < second; at += 16 * KiB) (void)hop.frame(second + at);
       const Left left = hop.left();
       REQUIRE(std::find(left.begin(), left.end(), "V") != left.end());
-      hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, relay_source,
+      hop.exchange->chunk_verified(hop.now, hop.swarm, ChunkIndex{0}, piece_source,
                                    ChunkVerdict::mismatch, Hop::stripes(2));
       ++failures;
       asked = hop.asked_of(to_carol);
@@ -183,7 +183,7 @@ TEST_SUITE("transfer/wrong_stripes") {
     hop.tell(from_ann, RelayVouchMessage{hop.key.tag(), ChunkIndex{0}, 7, 0b1111, right_hash});
     REQUIRE(hop.exchange->banned(hop.now).size() == 1);
     (void)hop.left();
-    hop.tell_crec({hop_name(hop.bob.node_id())});
+    hop.tell_crec({short_name(hop.bob.node_id())});
     const auto output = hop.exchange->poll_output();
     REQUIRE(output);
     const auto& sent = std::get<SendControl>(*output);

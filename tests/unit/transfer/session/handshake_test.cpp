@@ -111,6 +111,20 @@ TEST_SUITE("transfer/handshake") {
     }
   }
 
+  TEST_CASE("a session has offers only if both ends announce them") {
+    CHECK(capability::offers == 0x10);
+    for (const bool alice : {false, true}) {
+      for (const bool bob : {false, true}) {
+        Pair pair;
+        pair.alice_config.capabilities = capability::wide | (alice ? capability::offers : 0);
+        pair.bob_config.capabilities = capability::wide | (bob ? capability::offers : 0);
+        pair.run();
+        CHECK(pair.alice_secrets.value().has_offers == (alice && bob));
+        CHECK(pair.bob_secrets.value().has_offers == (alice && bob));
+      }
+    }
+  }
+
   TEST_CASE("a stranger without the key gets no byte") {
     Pair pair;
     SeededRandomSource other(7);

@@ -72,7 +72,7 @@ TEST_SUITE("transfer/session_keeper") {
   TEST_CASE("a crowded node evicts the least recently used session that has nothing to send") {
     Node node(0, {.evict_from_count = 4});
     node.sessions.add(start, SessionId{1}, node.members[0]);
-    node.sessions.relay_queued(start, *node.sessions.find(SessionId{1}), 100);
+    REQUIRE(node.sessions.take_request(start, *node.sessions.find(SessionId{1})));
     node.sessions.add(start, SessionId{2}, node.members[0]);
     node.sessions.add(start + 20ms, SessionId{3}, node.members[2]);
     CHECK_FALSE(node.keeper.is_crowded());

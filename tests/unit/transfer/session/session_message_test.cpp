@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "base/msg.hpp"
 #include "transfer/claims/claims.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <doctest/doctest.h>
 
@@ -55,6 +56,10 @@ bool decodes(const SessionMessage& message) {
   return decode_session_message(encode(message)).has_value();
 }
 
+Result<SessionMessage> decode_hex(const std::string& hex) {
+  return decode_session_message(from_hex(hex).value());
+}
+
 }  // namespace
 
 TEST_SUITE("transfer/session_message") {
@@ -66,7 +71,13 @@ TEST_SUITE("transfer/session_message") {
     check_golden(
         NeedMessage{
             .tag = tag(), .need = words, .overdue = ragged, .piece_cells = 4, .is_partial = true},
-        "9d14" + tag_msg + words_hex + "c400c400c400" + ragged_hex + "c40004c2c3c2c2");
+        "9e14" + tag_msg + words_hex + "c400c400c400" + ragged_hex + "c40004c2c3c2c2c2");
+    check_golden(NeedMessage{.tag = tag(), .need = {}, .is_listening = true},
+                 "9e14" + tag_msg + times("c400", 6) + "01c2c2c2c2c3");
+    check_golden(CastMessage{tag(), 1024 * 1024, words},
+                 "9418" + tag_msg + "ce00100000" + words_hex);
+    CHECK(decodes(CastMessage{tag(), limits::blob_bytes_max, {}}));
+    CHECK_FALSE(decodes(CastMessage{tag(), limits::blob_bytes_max + 1, {}}));
     check_golden(OfferMessage{tag(), 9, words, {{{64, 68}, 2}}, ragged},
                  "9615" + tag_msg + "09" + words_hex + "93400402" + ragged_hex);
     check_golden(TakeMessage{tag(), 9, {64, 68}, false, ragged, 5},
@@ -106,47 +117,20 @@ TEST_SUITE("transfer/session_message") {
                              {}},
                  "9907" + tag_msg + "01ce00100000c420" + times("11", 32) + "c420" +
                      times("22", 32) + "c440" + times("33", 64) + "c400c0");
-    check_golden(CrecMessage{tag(),
-                             ChunkIndex{1},
-                             1024 * 1024,
-                             {},
-                             NodePublicKey{filled<32>(0x22)},
-                             Signature{filled<64>(0x33)},
-                             std::vector<HopName>{7, 0xdeadbeef},
-                             std::vector<ChunkHash>(4, filled<32>(0x11)),
-                             LinkProof{{filled<32>(0x44)}, {filled<32>(0x55)}}},
-                 "9907" + tag_msg + "01ce00100000c480" + times("11", 4 * 32) + "c420" +
-                     times("22", 32) + "c440" + times("33", 64) + "c440" + times("44", 32) +
-                     times("55", 32) + "9207cedeadbeef");
     check_golden(CrecMessage{.tag = tag(),
                              .chunk = ChunkIndex{3},
                              .size = 1024 * 1024,
                              .hash = filled<32>(0x11),
                              .signer = NodePublicKey{filled<32>(0x22)},
                              .signature = Signature{filled<64>(0x33)},
-                             .next = std::nullopt,
                              .link = LinkProof{{filled<32>(0x44)}, {}, true}},
                  "9907" + tag_msg + "03ce00100000c420" + times("11", 32) + "c420" +
                      times("22", 32) + "c440" + times("33", 64) + "c420" + times("44", 32) + "c0");
-    check_golden(RelayMessage{tag(), ChunkIndex{1}, 65536, 1024 * 1024, 9, {0xdeadbeef}},
-                 "980c" + tag_msg + "01ce00010000ce001000000991cedeadbeef01");
-    check_golden(RelayMessage{tag(), ChunkIndex{1}, 65536, 1024 * 1024, 9, {}, 1, true},
-                 "980c" + tag_msg + "01ce00010000ce0010000009c001");
-    check_golden(RelayMessage{tag(), ChunkIndex{1}, 0, 1024 * 1024, 9, {}, 1, true, 256 * 1024},
-                 "990c" + tag_msg + "0100ce0010000009c00104");
-    check_golden(RelayVouchMessage{tag(), ChunkIndex{1}, 9, 5, 0xdeadbeef},
-                 "960d" + tag_msg + "010905cedeadbeef");
-    check_golden(HeadMessage{tag(),
-                             1024 * 1024,
-                             filled<32>(0x11),
-                             NodePublicKey{filled<32>(0x22)},
-                             Signature{filled<64>(0x33)},
-                             {7}},
+    check_golden(HeadMessage{tag(), 1024 * 1024, filled<32>(0x11), NodePublicKey{filled<32>(0x22)},
+                             Signature{filled<64>(0x33)}},
                  "970e" + tag_msg + "ce00100000c420" + times("11", 32) + "c420" + times("22", 32) +
-                     "c440" + times("33", 64) + "9107");
+                     "c440" + times("33", 64) + "90");
     check_golden(FollowMessage{tag(), 300}, "930f" + tag_msg + "cd012c");
-    check_golden(HearMessage{tag()}, "9211" + tag_msg);
-    check_golden(LostMessage{tag(), ChunkIndex{2}, {0, 255}}, "9412" + tag_msg + "029200ccff");
     check_golden(WantRangesMessage{tag(), std::nullopt}, "9413" + tag_msg + "c2c0");
     check_golden(WantRangesMessage{tag(), {{{0, 4}, {9, 300}}}, true},
                  "9413" + tag_msg + "c394000409cd012c");
@@ -165,6 +149,41 @@ TEST_SUITE("transfer/session_message") {
     check_golden(CloseMessage{tag()}, "920a" + tag_msg);
     check_golden(VouchMessage{tag(), ChunkIndex{2}, filled<32>(0x55)},
                  "940b" + tag_msg + "02c420" + times("55", 32));
+  }
+
+  TEST_CASE("RELAY, RELAY_VOUCH, HEAR and LOST of release 0.5.0 decode as retired") {
+    const std::string longest_hops = "dc03ff" + times("cedeadbeef", 1023);
+    const std::vector<std::string> messages{
+        "980c" + tag_msg + "01ce00010000ce001000000991cedeadbeef01",
+        "980c" + tag_msg + "01ce00010000ce0010000009" + longest_hops + "01",
+        "980c" + tag_msg + "01ce00010000ce0010000009c001",
+        "990c" + tag_msg + "0100ce0010000009c00104",
+        "960d" + tag_msg + "010905cedeadbeef",
+        "9211" + tag_msg,
+        "9412" + tag_msg + "029200ccff"};
+    for (const std::string& hex : messages) {
+      CAPTURE(hex.substr(0, 4));
+      CHECK(std::get<RetiredMessage>(decode_hex(hex).value()).tag == tag());
+      CHECK_FALSE(decode_hex(hex.substr(0, hex.size() - 2)).has_value());
+    }
+  }
+
+  TEST_CASE("a CREC or HEAD of release 0.5.0 decodes without its list of hops") {
+    const std::string signed_by = "c420" + times("22", 32) + "c440" + times("33", 64);
+    const auto relayed_crec = [&](int blocks, const std::string& hops) {
+      const std::string length = to_hex(Bytes{static_cast<std::byte>(32 * blocks)});
+      return decode_hex("9907" + tag_msg + "01ce00100000c4" + length + times("11", 32 * blocks) +
+                        signed_by + "c440" + times("44", 32) + times("55", 32) + hops);
+    };
+    const std::string head_hex = "970e" + tag_msg + "ce00100000c420" + times("11", 32) + signed_by;
+    const std::vector<std::string> lists{"90", "9207cedeadbeef", "dc03ff" + times("07", 1023)};
+    for (const std::string& hops : lists) {
+      const auto crec = std::get<CrecMessage>(relayed_crec(4, hops).value());
+      CHECK(crec.hash == chunk_hash(std::vector<ChunkHash>(4, filled<32>(0x11))));
+      CHECK(crec.link == LinkProof{{filled<32>(0x44)}, {filled<32>(0x55)}});
+      CHECK(to_hex(encode(decode_hex(head_hex + hops).value())) == head_hex + "90");
+    }
+    for (const int blocks : {0, 3, 5}) CHECK_FALSE(relayed_crec(blocks, "90").has_value());
   }
 
   TEST_CASE("OPEN carries digest and origin, and its tag must be theirs") {
@@ -193,44 +212,12 @@ TEST_SUITE("transfer/session_message") {
     CHECK_FALSE(decodes(RequestMessage{tag(), last, 0, limits::wide_frame_bytes_max + 1, false}));
     CHECK_FALSE(decodes(RequestMessage{tag(), last, 0, 0, false}));
     CHECK_FALSE(decodes(RequestMessage{tag(), last, limits::chunk_bytes_max, 1, false}));
-    const std::vector<HopName> hops(limits::relay_hops_max);
-    const std::vector<HopName> more(limits::relay_hops_max + 1);
-    CHECK(decodes(RelayMessage{tag(), ChunkIndex{3}, 3 * 65536, 1024 * 1024, 1, hops}));
-    CHECK_FALSE(decodes(RelayMessage{tag(), ChunkIndex{3}, 3 * 65536, 1024 * 1024, 1, more}));
-    CHECK_FALSE(decodes(RelayMessage{tag(), ChunkIndex{4}, 0, 1024 * 1024, 1, {}}));
-    CHECK_FALSE(decodes(RelayMessage{tag(), ChunkIndex{3}, 4 * 65536, 1024 * 1024, 1, {}}));
-    CHECK_FALSE(decodes(RelayMessage{tag(), ChunkIndex{3}, 1024, 1024 * 1024, 1, {}}));
-    CHECK(decodes(RelayMessage{tag(), ChunkIndex{3}, 0, 1024 * 1024, 1, {}, relay_attempts_max}));
-    CHECK_FALSE(
-        decodes(RelayMessage{tag(), ChunkIndex{3}, 0, 1024 * 1024, 1, {}, relay_attempts_max + 1}));
-    CHECK_FALSE(decodes(RelayVouchMessage{tag(), ChunkIndex{3}, 1, 0, 1}));
-    const auto wide = [](std::uint32_t offset, std::uint32_t blocks) {
-      return RelayMessage{tag(), ChunkIndex{3}, offset * 65536, limits::blob_bytes_max, 1, {},
-                          1,     false,         blocks * 65536};
-    };
-    CHECK(decodes(wide(16, 16)));
-    CHECK_FALSE(decodes(wide(0, 32)));
-    CHECK_FALSE(decodes(wide(0, 3)));
-    CHECK_FALSE(decodes(wide(2, 4)));
-    const auto relayed_crec = [](const std::vector<HopName>& next, std::size_t blocks) {
-      return CrecMessage{
-          tag(), ChunkIndex{1}, 1024 * 1024, {}, {}, {}, next, std::vector<ChunkHash>(blocks)};
-    };
-    CHECK(decodes(relayed_crec(hops, 4)));
-    CHECK_FALSE(decodes(relayed_crec(more, 4)));
-    CHECK_FALSE(decodes(relayed_crec(hops, 3)));
-    CHECK_FALSE(decodes(relayed_crec(hops, 5)));
-    CHECK_FALSE(decodes(relayed_crec(hops, 0)));
-    CHECK(decodes(HeadMessage{tag(), 1024 * 1024, {}, {}, {}, hops}));
-    CHECK_FALSE(decodes(HeadMessage{tag(), 1024 * 1024, {}, {}, {}, more}));
-    CHECK_FALSE(decodes(HeadMessage{tag(), 1024 * 1024 - 1, {}, {}, {}, {}}));  // one chunk
+    CHECK(decodes(HeadMessage{tag(), 1024 * 1024, {}, {}, {}}));
+    CHECK_FALSE(decodes(HeadMessage{tag(), 1024 * 1024 - 1, {}, {}, {}}));  // one chunk
     CHECK(decodes(FollowMessage{tag(), limits::chunks_per_blob_max}));
     CHECK_FALSE(decodes(FollowMessage{tag(), limits::chunks_per_blob_max + 1}));
     CHECK_FALSE(decodes(WantRangesMessage{tag(), {{{0, 4}, {3, 5}}}}));
     CHECK_FALSE(decodes(WantRangesMessage{tag(), {{{0, 4}, {5, 5}}}}));
-    CHECK(decodes(LostMessage{tag(), ChunkIndex{2}, {}}));
-    CHECK_FALSE(decodes(LostMessage{tag(), ChunkIndex{2}, {256}}));
-    CHECK_FALSE(decodes(LostMessage{tag(), ChunkIndex{2}, std::vector<std::uint32_t>(257)}));
     const std::vector<Midstate> states(midstates_per_part_max);
     CHECK(decodes(ReachedMessage{tag(), limits::chunks_per_blob_max - 1, states}));
     CHECK_FALSE(decodes(ReachedMessage{tag(), limits::chunks_per_blob_max, {}}));
@@ -283,7 +270,7 @@ TEST_SUITE("transfer/session_message") {
   }
 
   TEST_CASE("unknown kinds, other shapes and over-long frames are refused") {
-    CHECK_FALSE(decode_session_message(*from_hex("920c" + tag_msg)).has_value());
+    CHECK_FALSE(decode_session_message(*from_hex("9219" + tag_msg)).has_value());
     CHECK_FALSE(decode_session_message(*from_hex("9308" + tag_msg + "00")).has_value());
     CHECK_FALSE(decode_session_message(*from_hex("80")).has_value());
     CHECK_FALSE(decode_session_message({}).has_value());

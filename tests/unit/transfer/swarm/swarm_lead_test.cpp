@@ -3,7 +3,6 @@
 #include "unit/transfer/exchange_net.hpp"
 
 #include "base/limits.hpp"
-#include "transfer/relay/relay.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,14 +17,13 @@ using limits::MiB;
 
 namespace {
 
-/// Whom all others follow.
-std::size_t first_of(Net& net, const Blob& blob) {
-  const auto place = [&](std::size_t n) {
-    return swarm_order(blob.key.tag(), net.identity(n).node_id(), {});
-  };
+/// Pulls the blob on all nodes. Returns the node that the others have followed.
+std::size_t pull_and_find_leader(Net& net, const Blob& blob) {
+  for (std::size_t n = 0; n < net.size(); ++n) net.pull(n, blob);
+  REQUIRE(net.run_until([&] { return net.all_complete(blob); }, 60s));
   std::size_t first = 0;
   for (std::size_t n = 1; n < net.size(); ++n) {
-    if (place(n) < place(first)) first = n;
+    if (net.hashed_alone(n) > net.hashed_alone(first)) first = n;
   }
   return first;
 }
@@ -36,21 +34,21 @@ TEST_SUITE("transfer/swarm_lead") {
   TEST_CASE("a fresh blob is hashed chunk after chunk once, not by every node") {
     Net net({.nodes = 8});
     const Blob blob = net.make_blob(96 * MiB);
-    for (std::size_t n = 0; n < net.size(); ++n) net.pull(n, blob);
-    REQUIRE(net.run_until([&] { return net.all_complete(blob); }, 60s));
+    const std::size_t first = pull_and_find_leader(net, blob);
     std::uint64_t alone = 0;
     for (std::size_t n = 0; n < net.size(); ++n) alone += net.hashed_alone(n);
-    CHECK(net.hashed_alone(first_of(net, blob)) == blob.layout.chunk_count());
+    CHECK(net.hashed_alone(first) == blob.layout.chunk_count());
     // Before they know each other all begin by themselves.
     CHECK(4 * alone < 5 * blob.layout.chunk_count());
   }
 
   TEST_CASE("when the first falls silent or dies the others are done in time all the same") {
+    Net undisturbed({.nodes = 8});
+    const std::size_t first = pull_and_find_leader(undisturbed, undisturbed.make_blob(48 * MiB));
     for (const bool dies : {false, true}) {
       CAPTURE(dies);
       Net net({.nodes = 8});
       const Blob blob = net.make_blob(48 * MiB);
-      const std::size_t first = first_of(net, blob);
       for (std::size_t n = 0; n < net.size(); ++n) net.pull(n, blob);
       net.run_for(300ms);
       dies ? net.kill(first) : net.freeze(first);

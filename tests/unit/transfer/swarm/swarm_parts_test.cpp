@@ -36,12 +36,12 @@ TEST_SUITE("transfer/blob_state") {
     CHECK(blob.have_map().chunks.size() == 128);
   }
 
-  TEST_CASE("each digest mismatch lowers the trust by one step and stops the relay") {
+  TEST_CASE("each digest mismatch lowers the trust by one step and stops the offers") {
     SwarmRig rig;
     BlobState& blob = rig.state.blob;
-    CHECK(blob.may_relay());
+    CHECK(blob.may_offer());
     blob.lower_trust();
-    CHECK(!blob.may_relay());
+    CHECK(!blob.may_offer());
     CHECK(!blob.trusts_only_own_fetches());
     blob.lower_trust();
     CHECK(blob.trusts_only_own_fetches());
@@ -157,7 +157,7 @@ TEST_SUITE("transfer/blob_lifecycle") {
     SwarmRig rig;
     BlobLifecycle& lifecycle = rig.control.lifecycle;
     rig.add_peer(2, {4});
-    rig.relay_from(2, 4, 1);
+    REQUIRE(rig.state.arriving.begin(rig.now, ChunkIndex{4}));
     lifecycle.fail(rig.now, SwarmError::unreachable);
     lifecycle.fail(rig.now, SwarmError::not_found);
     CHECK(rig.emitted<SwarmFailed>().size() == 1);
@@ -166,18 +166,21 @@ TEST_SUITE("transfer/blob_lifecycle") {
 
   TEST_CASE("the parts of a swarm return what they took, and its file is kept for a resume") {
     SwarmRig rig;
-    const SwarmPeer& peer = rig.add_peer(2, {4});
+    rig.add_peer(2, {4});
     {
       ExchangeContext& context = rig.context;
       StateLayer state(context, SwarmId{2}, {rig.key.digest, "https://other:443"}, rig.now);
       ProofLayer proof(context, state);
-      RelayLayer relay(context, state, proof);
-      OriginLayer origin(context, state, relay);
-      PullLayer pull(context, state, proof, relay);
-      ControlLayer control(context, state, proof, relay, origin, pull);
+      PieceLayer pieces(context, state, proof);
+      OriginLayer origin(context, state, pieces);
+      PullLayer pull(context, state, proof, pieces);
+      ControlLayer control(context, state, proof, pieces, origin, pull);
       control.lifecycle.hint_size(rig.now, 32 * limits::MiB);
       state.blob.file_answered(true);
-      REQUIRE(pull.blocks.request(rig.now, peer, ChunkIndex{4}, 0));
+      REQUIRE(state.arriving.begin(rig.now, ChunkIndex{3}));
+      state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{4}, rig.now + 1s)
+          .slots = context.out.send_request(
+          rig.now, SessionId{2}, {state.blob.tag(), ChunkIndex{4}, 0, block_bytes, false});
       state.held.want(rig.now, {.demand = 1});
       origin.requests.permits().resize(rig.now, 2);
       origin.requests.start(rig.now, FetchKind::claimed, ExtentIndex{0}, {8, 12});
@@ -259,19 +262,18 @@ TEST_SUITE("transfer/failure_detector") {
 }
 
 TEST_SUITE("transfer/swarm_messages") {
-  TEST_CASE("a RELAY gives the size unless its sender is banned") {
+  TEST_CASE("an OPEN gives the size unless its sender is banned") {
     SwarmRig rig({.size = std::nullopt});
     Swarm swarm(rig.context, SwarmId{2}, rig.key, rig.now);
     rig.add_wanter(2);
     rig.add_wanter(3);
     rig.context.bans.score(rig.now, SwarmRig::node(2), PeerScores::wrong_bytes);
     swarm.handle(rig.now, SessionId{2}, SwarmRig::node(2),
-                 RelayMessage{rig.tag, ChunkIndex{0}, 0, limits::MiB, 7, {}});
+                 OpenMessage{rig.tag, rig.key.digest, rig.key.origin, limits::MiB, {}});
     CHECK(!swarm.state().blob.size());
     swarm.handle(rig.now, SessionId{3}, SwarmRig::node(3),
-                 RelayMessage{rig.tag, ChunkIndex{0}, 0, 2 * limits::MiB, 7, {}});
+                 OpenMessage{rig.tag, rig.key.digest, rig.key.origin, 2 * limits::MiB, {}});
     CHECK(swarm.state().blob.size() == 2 * limits::MiB);
-    CHECK(swarm.state().relays.arriving().contains(ChunkIndex{0}));
   }
 
   TEST_CASE("the answer to an OPEN does not repeat a size that was learned from it") {

@@ -27,7 +27,8 @@ constexpr SessionId to_bob{2};
 constexpr ChunkIndex head{0};
 
 /// One exchange that reads a blob of eight chunks; Ann has chunk 0, Bob has all. It claims nothing:
-/// only a rescue takes it upstream.
+/// only a rescue takes it upstream. The peers make no offers unless a test says so, and whole
+/// chunks are requested from them.
 struct Bench {
   Bench() {
     view.members = {self.node_id()};
@@ -49,7 +50,7 @@ struct Bench {
   void ann_opens_with_all() { open(to_ann, ann, {.all = true, .chunks = {}}); }
   void bob_opens() { open(to_bob, bob, {.all = true, .chunks = {}}); }
   void open(SessionId session, const Identity& node, const HaveMap& have) {
-    exchange->session_opened(now, session, node.node_id());
+    exchange->session_opened(now, session, node.node_id(), false, has_offers);
     tell(session, OpenMessage{key.tag(), key.digest, key.origin, layout.size(), have});
   }
   void tell(SessionId session, const SessionMessage& message) {
@@ -66,6 +67,32 @@ struct Bench {
     for (std::uint32_t at = 0; at < layout.chunk_bytes(); at += limits::block_bytes) {
       (void)exchange->block_received(now, session, {key.tag(), chunk, at, limits::block_bytes});
     }
+  }
+  /// The peer offers chunk 0 as verified, until all of it is taken and sent.
+  void offer_chunk(SessionId session, const std::optional<CrecMessage>& crec) {
+    const CellSet cells(cells_of(layout, head));
+    for (std::uint32_t left = cells.count(); left > 0;) {
+      tell(session, OfferMessage{key.tag(), left, cells, {}, cells});
+      const auto outputs = drain();
+      CellRun piece;
+      for (const ExchangeOutput& output : outputs) {
+        const auto* sent = std::get_if<SendControl>(&output);
+        if (sent == nullptr) continue;
+        const SessionMessage message = decode_session_message(sent->message).value();
+        if (const auto* take = std::get_if<TakeMessage>(&message)) piece = take->piece;
+      }
+      REQUIRE_FALSE(piece.empty());
+      left -= piece.size();
+      if (left == 0 && crec) tell(session, *crec);
+      REQUIRE(exchange->block_received(
+          now, session,
+          {key.tag(), head, piece.first * cell_bytes, piece.size() * cell_bytes, true}));
+    }
+  }
+  /// The chunk's blocks have hashes that fit no proof.
+  void fail_offered_chunk() {
+    exchange->chunk_verified(now, swarm, head, piece_source, ChunkVerdict::mismatch,
+                             blocks_of(layout, head, {9}));
   }
   void answer(SessionId session, ChunkVerdict verdict, ChunkIndex chunk = head) {
     exchange->chunk_verified(now, swarm, chunk, session, verdict);
@@ -112,6 +139,7 @@ struct Bench {
   FixedView view;
   std::unique_ptr<Exchange> exchange;
   SwarmId swarm{};
+  bool has_offers = false;
 };
 
 CrecMessage crec_by(const Bench& bench, const Identity& signer, ChunkIndex chunk = head,
@@ -142,6 +170,32 @@ TEST_SUITE("transfer/liars") {
     bench.answer(to_ann, ChunkVerdict::mismatch);
     CHECK(bench.banned() == std::vector{bench.ann.node_id()});
     bench.exchange->check_invariants();
+  }
+
+  TEST_CASE("so do the pieces of one sender that has offered them as verified") {
+    Bench bench;
+    bench.has_offers = true;
+    bench.ann_opens();
+    bench.offer_chunk(to_ann, crec_by(bench, bench.eve));
+    CHECK(bench.count<VerifyChunk>() == 1);
+    bench.fail_offered_chunk();
+    CHECK(bench.banned() == std::vector{bench.ann.node_id()});
+    bench.exchange->check_invariants();
+  }
+
+  TEST_CASE("a holder's pieces that fail a list ban it only if it has signed that list") {
+    for (const bool has_signed : {true, false}) {
+      CAPTURE(has_signed);
+      Bench bench;
+      bench.has_offers = true;
+      bench.bob_opens();
+      bench.bob_sends_list(has_signed ? bench.bob : bench.eve);
+      bench.offer_chunk(to_bob, std::nullopt);
+      CHECK(bench.count<VerifyChunk>() == 1);
+      bench.fail_offered_chunk();
+      CHECK(bench.banned() == std::vector<NodeId>(has_signed ? 1 : 0, bench.bob.node_id()));
+      bench.exchange->check_invariants();
+    }
   }
 
   TEST_CASE("a hash and a link that contradict each other ban their signer") {
@@ -398,7 +452,7 @@ TEST_SUITE("transfer/liars") {
     (void)say(ann, of_ann, true);
     const auto told = say(bob, want, false);
     REQUIRE(told.size() == 2);
-    CHECK(std::get<NewsMessage>(told[0]).wanters == std::vector{hop_name(ann)});
+    CHECK(std::get<NewsMessage>(told[0]).wanters == std::vector{short_name(ann)});
     CHECK_FALSE(std::get<VoteMessage>(told[1]).votes.at(0).yes);
     const auto answer = say(bob, ClaimMessage{.request = 3, .incarnation = 1, .count = 1}, false);
     REQUIRE(answer.size() == 1);
@@ -423,7 +477,7 @@ TEST_SUITE("transfer/liars") {
       TimePoint now = begin;
       ClaimTable table(now, node(1));
       std::vector<ExtentClaim> denied;
-      const auto want = [&](int i, HopName banned) {
+      const auto want = [&](int i, ShortName banned) {
         WantMessage message{.request = 1, .incarnation = 1};
         message.size = limits::extent_bytes;
         message.banned = banned;
@@ -435,9 +489,9 @@ TEST_SUITE("transfer/liars") {
       REQUIRE(granted.size() == 1);
       CHECK(granted[0].to == node(1));
       CHECK(table.claim(now, node(4), {1, 1, 0, 1, false}, granted));
-      want(2, hop_name(node(1)));
-      want(2, hop_name(node(1)));  // again: no second word
-      if (is_believed) want(3, hop_name(node(1)));
+      want(2, short_name(node(1)));
+      want(2, short_name(node(1)));  // again: no second word
+      if (is_believed) want(3, short_name(node(1)));
       CHECK(table.is_slow(now, node(1)) == is_believed);
       granted = table.assign(now);
       REQUIRE(granted.size() == (is_believed ? 1 : 0));
@@ -446,7 +500,7 @@ TEST_SUITE("transfer/liars") {
       table.progress(now, node(1), {1, {}, false, {{{ExtentIndex{0}, 1}, 100}}}, denied);
       CHECK(denied.size() == (is_believed ? 1 : 0));
       // Who bans another one next no longer speaks against the first.
-      want(2, hop_name(node(4)));
+      want(2, short_name(node(4)));
       CHECK_FALSE(table.is_slow(now, node(1)));
       table.check_invariants();
     }

@@ -57,24 +57,28 @@ TEST_SUITE("transfer/blame_ledger") {
   }
 }
 
-TEST_SUITE("transfer/stripe_evidence") {
-  TEST_CASE(
-      "the sender of a wrong stripe is banned only once it vouches for it in the true chunk") {
-    SwarmRig rig;
-    StripeEvidence& evidence = rig.proof.evidence;
-    rig.add_wanter(2);
-    rig.relay_from(2, 5);
-    auto received = SwarmRig::blocks();
-    received[1] = SwarmRig::blocks(1)[1];
-    evidence.record(ChunkIndex{5}, received);
-    evidence.set_truth(rig.now, ChunkIndex{5}, SwarmRig::blocks(), std::nullopt);
-    const HashMark mark = hash_mark(chunk_hash(SwarmRig::blocks()));
-    evidence.add_vouch(rig.now, SwarmRig::node(2), {rig.tag, ChunkIndex{5}, 7, 0b1101, mark});
-    evidence.add_vouch(rig.now, SwarmRig::node(2), {rig.tag, ChunkIndex{5}, 8, 0b0010, mark});
-    evidence.add_vouch(rig.now, SwarmRig::node(2), {rig.tag, ChunkIndex{5}, 7, 0b0010, mark + 1});
-    CHECK(!rig.context.bans.is_banned(rig.now, SwarmRig::node(2)));
-    evidence.add_vouch(rig.now, SwarmRig::node(2), {rig.tag, ChunkIndex{5}, 7, 0b0010, mark});
-    CHECK(rig.context.bans.is_banned(rig.now, SwarmRig::node(2)));
+TEST_SUITE("transfer/piece_blame") {
+  TEST_CASE("the sender of a wrong block is banned only if it claimed to have verified it") {
+    for (const bool is_verified : {false, true}) {
+      CAPTURE(is_verified);
+      SwarmRig rig;
+      PieceBlame blame(rig.state.blob, rig.proof.blame, rig.context.bans);
+      const CrecMessage message = rig.crec_from(4, 5);
+      const Crec truth{message.hash, message.signer, message.signature};
+      const CellRun cells = cells_of(rig.state.blob.layout(), ChunkIndex{5});
+      const Cell last_block = cells.end - block_cells;
+      blame.record({cells.first, last_block}, SwarmRig::node(3), is_verified);
+      blame.record_attestation(SwarmRig::node(2), message, true);
+      blame.record({last_block, cells.end}, SwarmRig::node(2), is_verified);
+      auto received = SwarmRig::blocks();
+      received[3] = SwarmRig::blocks(1)[3];
+      blame.chunk_failed(ChunkIndex{5}, received);
+      (void)blame.chunk_proven(rig.now, ChunkIndex{5}, SwarmRig::blocks(), &truth);
+      CHECK(rig.context.bans.is_banned(rig.now, SwarmRig::node(2)) == is_verified);
+      CHECK((is_verified || blame.is_doubted(SwarmRig::node(2))));
+      CHECK(!rig.context.bans.is_banned(rig.now, SwarmRig::node(3)));
+      CHECK(!blame.is_doubted(SwarmRig::node(3)));
+    }
   }
 }
 
@@ -113,7 +117,7 @@ TEST_SUITE("transfer/blob_prover") {
     SwarmRig rig({.config = {.hash_lanes = 4}});
     BlobProver& prover = rig.proof.prover;
     std::uint64_t first = 1;
-    const auto place = [&](std::uint64_t n) { return swarm_order(rig.tag, SwarmRig::node(n), {}); };
+    const auto place = [&](std::uint64_t n) { return rig.state.blob.turn_of(SwarmRig::node(n)); };
     for (std::uint64_t n = 2; n <= 12; ++n) {
       rig.add_peer(n);
       if (place(n) < place(first)) first = n;
@@ -166,28 +170,12 @@ TEST_SUITE("transfer/chunk_verifier") {
 }
 
 TEST_SUITE("transfer/mismatch_handler") {
-  TEST_CASE("only the wrong block of a relayed chunk is requested, from its signer") {
-    SwarmRig rig;
-    MismatchHandler& mismatches = rig.control.mismatches;
-    rig.add_peer(2);
-    rig.relay_from(2, 5);
-    rig.control.relay_handler.on_crec(rig.now, SwarmRig::node(2), rig.crec_from(2, 5));
-    auto received = SwarmRig::blocks();
-    received[2] = SwarmRig::blocks(1)[2];
-    mismatches.relayed_chunk_failed(
-        rig.now, ChunkIndex{5},
-        rig.state.assembler.take_submitted(relay_source, ChunkIndex{5}).value(), received);
-    REQUIRE(rig.sent<RequestMessage>(2).size() == 1);
-    CHECK(rig.sent<RequestMessage>(2)[0].offset == 2 * block_bytes);
-    CHECK(rig.emitted<DropBuffer>().empty());
-  }
-
   TEST_CASE("a contradictory attestation bans its signer and not its sender") {
     SwarmRig rig;
     MismatchHandler& mismatches = rig.control.mismatches;
     const CrecMessage message = rig.crec_from(3, 5);
     mismatches.attestation_contradicts(
-        rig.now, ChunkIndex{5}, SessionId{2},
+        rig.now, ChunkIndex{5},
         {.node = SwarmRig::node(2), .crec = Crec{message.hash, message.signer, message.signature}});
     CHECK(rig.context.bans.take_unapplied() == std::vector{SwarmRig::node(3)});
   }

@@ -1,5 +1,5 @@
 // Statuses, link tests and the verdict on a node's own link.
-#include "transfer/waves/wave_keeper.hpp"
+#include "transfer/links/link_keeper.hpp"
 #include "unit/identity_of.hpp"
 #include "unit/transfer/fixed_view.hpp"
 
@@ -64,7 +64,7 @@ struct EchoRig {
   SessionTable sessions;
   OutputQueue out{sessions, true};
   StatusBoard board{node, out};
-  WaveKeeper keeper{node, board, out};
+  LinkKeeper keeper{node, board, out};
 };
 
 TEST_SUITE("transfer/waves") {

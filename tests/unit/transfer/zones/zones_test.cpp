@@ -39,7 +39,7 @@ TEST_SUITE("transfer/zones") {
 
   TEST_CASE("a hop sends one copy out of its zone, whatever the order of the list") {
     SwarmRig rig;
-    std::vector<HopName> hops;
+    std::vector<ShortName> hops;
     for (std::uint64_t n = 2; n <= 9; ++n) {
       rig.view.zones[SwarmRig::node(n)] = n % 3;
       rig.add_wanter(n);
