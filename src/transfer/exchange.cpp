@@ -179,8 +179,11 @@ void Exchange::Impl::drop_banned(TimePoint now) {
     context.board.member_gone(node);
     claims.member_gone(now, node);  // as registrar: what it claims or says it has counts no more
     for (const auto& [id, swarm] : swarms.wake_all()) swarm->node_banned(now, node);
+    if (!context.bans.is_refused(now, node)) continue;
     for (const auto& [id, session] : context.sessions.all()) {
-      if (session.peer == node) context.sessions.find(id)->served.clear();
+      if (session.peer != node) continue;
+      context.sessions.find(id)->served.clear();
+      context.offers.session_closed(id);
     }
   }
 }
