@@ -60,9 +60,7 @@ const SwarmPeer& SwarmRig::add_peer(std::uint64_t n, const std::vector<std::uint
   return open_from(n, {false, have});
 }
 
-const SwarmPeer& SwarmRig::add_seeder(std::uint64_t n) {
-  return open_from(n, {true, {}});
-}
+const SwarmPeer& SwarmRig::add_seeder(std::uint64_t n) { return open_from(n, {true, {}}); }
 
 const SwarmPeer& SwarmRig::open_from(std::uint64_t n, const HaveMap& have) {
   add_wanter(n);
@@ -113,12 +111,11 @@ void SwarmRig::adopt_list(std::uint64_t n) {
 CrecMessage SwarmRig::crec_from(std::uint64_t n, std::uint32_t chunk) const {
   const Crec crec =
       Crec::make(identity_of(n), proof.verifier.subject(ChunkIndex{chunk}), chunk_hash(blocks()));
-  return {tag,         ChunkIndex{chunk}, *state.blob.size(),       crec.hash,
-          crec.signer, crec.signature};
+  return {tag, ChunkIndex{chunk}, *state.blob.size(), crec.hash, crec.signer, crec.signature};
 }
 
-BlockFrame SwarmRig::frame(std::uint32_t chunk, std::uint32_t number, bool relayed) const {
-  return {tag, ChunkIndex{chunk}, number * cell_bytes, cell_bytes, relayed};
+void SwarmRig::make_pull_only(std::uint32_t chunk) {
+  state.arriving.failed(ChunkIndex{chunk}, ArrivingChunks::Retry::whole);
 }
 
 Download& SwarmRig::download_from(std::uint64_t n, std::uint32_t chunk) {

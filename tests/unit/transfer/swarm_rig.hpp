@@ -16,7 +16,7 @@ namespace waggle::transfer::testing {
 using namespace std::chrono_literals;
 
 struct RigSetup {
-  /// By default 2 extents of 64 chunks, each of 4 stripes. Empty: unknown, and no file is open.
+  /// By default 2 extents of 64 chunks, each of 4 blocks. Empty: unknown, and no file is open.
   std::optional<std::uint64_t> size = 32 * limits::MiB;
   std::size_t members = 12;
   ExchangeConfig config{};
@@ -28,7 +28,6 @@ struct SwarmRig {
   explicit SwarmRig(const RigSetup& setup = {});
 
   [[nodiscard]] static NodeId node(std::uint64_t n) { return identity_of(n).node_id(); }
-  [[nodiscard]] static ShortName hop(std::uint64_t n) { return short_name(node(n)); }
   /// Made-up hashes of a chunk's four blocks.
   [[nodiscard]] static std::vector<ChunkHash> blocks(std::uint8_t variant = 0);
 
@@ -49,9 +48,8 @@ struct SwarmRig {
   void adopt_list(std::uint64_t n);
   /// Node n's attestation of blocks().
   [[nodiscard]] CrecMessage crec_from(std::uint64_t n, std::uint32_t chunk) const;
-  /// Frame `number` of a chunk.
-  [[nodiscard]] BlockFrame frame(std::uint32_t chunk, std::uint32_t number,
-                                 bool relayed = true) const;
+  /// The chunk is no longer taken in pieces, but requested whole.
+  void make_pull_only(std::uint32_t chunk);
   /// Starts a download of the chunk from node n and delivers all its blocks.
   Download& download_from(std::uint64_t n, std::uint32_t chunk);
   /// Starts a claimed fetch of the chunks [first, end) of extent 0.

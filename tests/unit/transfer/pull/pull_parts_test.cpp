@@ -40,126 +40,16 @@ TEST_SUITE("transfer/chunk_assembler") {
   }
 }
 
-TEST_SUITE("transfer/seeding_policy") {
-  TEST_CASE("a blob is striped with more than two wanters per holder, unless it is being fetched") {
-    SwarmRig rig;
-    SeedingPolicy& seeding = rig.relay.seeding;
-    rig.add_seeder(2);
-    rig.add_wanter(3);
-    rig.add_wanter(4);
-    CHECK(!seeding.is_striped());
-    rig.add_wanter(5);
-    CHECK(seeding.takes_share());
-    CHECK(seeding.taker_count() == 4);
-    rig.store(0);
-    CHECK(!seeding.is_striped());
-  }
-
-  TEST_CASE("silence counts after two seconds at first, and after one once stripes have come") {
-    SwarmRig rig;
-    SeedingPolicy& seeding = rig.relay.seeding;
-    CHECK(!seeding.is_quiet(rig.now));
-    CHECK(!seeding.is_quiet(rig.now + 1999ms));
-    CHECK(seeding.is_quiet(rig.now + 2s));
-    rig.relay.timer.stripe_seen(rig.now + 2s);
-    CHECK(!seeding.is_quiet(rig.now + 2999ms));
-    CHECK(seeding.is_quiet(rig.now + 3s));
-  }
-}
-
-TEST_SUITE("transfer/block_requests") {
-  TEST_CASE("a block is requested in four frames and is open until the last has come") {
-    SwarmRig rig;
-    BlockRequests& blocks = rig.pull.blocks;
-    REQUIRE(blocks.request(rig.now, rig.add_seeder(2), ChunkIndex{5}, 1));
-    CHECK(rig.sent<RequestMessage>(2).at(3).offset == block_bytes + 3 * frame_bytes);
-    CHECK(!blocks.frame_received(rig.now, SessionId{2}, rig.frame(5, 0, false)));
-    for (std::uint32_t number = 4; number < 8; ++number) {
-      CHECK(blocks.is_requested(ChunkIndex{5}, 1));
-      CHECK(blocks.frame_received(rig.now + 1ms, SessionId{2}, rig.frame(5, number, false)));
-    }
-    CHECK(!blocks.is_requested(ChunkIndex{5}, 1));
-    CHECK(rig.used_slots(2) == 0);
-  }
-
-  TEST_CASE("a silent seeder is reported at its second timeout") {
-    SwarmRig rig;
-    BlockRequests& blocks = rig.pull.blocks;
-    const SwarmPeer& seeder = rig.add_seeder(2);
-    blocks.request(rig.now, seeder, ChunkIndex{5}, 0);
-    CHECK(blocks.expire(rig.now + 4s).empty());
-    CHECK(rig.used_slots(2) == 0);
-    blocks.request(rig.now + 4s, seeder, ChunkIndex{5}, 0);
-    CHECK(blocks.expire(rig.now + 7s).empty());
-    CHECK(blocks.expire(rig.now + 8s) == std::vector{SwarmRig::node(2)});
-  }
-}
-
-TEST_SUITE("transfer/seed_striper") {
-  TEST_CASE("with four takers a node's share is the block at its rank in every chunk") {
-    SwarmRig rig;
-    SeedStriper& striper = rig.pull.striper;
-    const SwarmPeer& seeder = rig.add_seeder(2);
-    for (const std::uint64_t n : {3, 4, 5}) rig.add_wanter(n);
-    const std::size_t rank = rig.state.candidates.row().rank();
-    REQUIRE(striper.request_share(rig.now, seeder));
-    CHECK(rig.pull.blocks.is_requested(ChunkIndex{0}, rank));
-    CHECK(!striper.request_share(rig.now, seeder));  // one at a time while no rate is known
-    rig.measure(2, block_bytes, 100ms);
-    REQUIRE(striper.request_share(rig.now, seeder));
-    CHECK(rig.pull.blocks.is_requested(ChunkIndex{1}, rank));
-  }
-
-  TEST_CASE("a large blob starts, once, with a block between 2 and 14 MiB") {
-    SwarmRig rig;
-    SeedStriper& striper = rig.pull.striper;
-    const SwarmPeer& seeder = rig.add_seeder(2);
-    REQUIRE(striper.request_random_block(rig.now, seeder));
-    const std::uint32_t chunk = to_value(rig.sent<RequestMessage>(2).at(0).chunk);
-    CHECK(chunk >= 8);
-    CHECK(chunk < 56);
-    CHECK(!striper.request_random_block(rig.now, seeder));
-  }
-}
-
-TEST_SUITE("transfer/block_gatherer") {
-  TEST_CASE("in a large cluster two peers get different blocks of the awaited chunk") {
-    SwarmRig rig({.size = 64 * limits::MiB, .members = limits::small_cluster_max + 1});
-    BlockGatherer& gatherer = rig.pull.gatherer;
-    rig.add_reader(0);
-    const SwarmPeer& first = rig.add_peer(2, {0});
-    const SwarmPeer& second = rig.add_peer(3, {0});
-    rig.now += 300ms;  // no stripe has come in the grace period
-    gatherer.gather(rig.now, first);
-    gatherer.gather(rig.now, second);
-    CHECK(rig.sent<RequestMessage>(2).at(0).offset == 0);
-    CHECK(rig.sent<RequestMessage>(3).at(0).offset == block_bytes);
-    CHECK(rig.state.relays.arriving().at(ChunkIndex{0}).is_gathered);
-  }
-
-  TEST_CASE("a small cluster does not gather") {
-    SwarmRig rig({.size = 64 * limits::MiB});
-    BlockGatherer& gatherer = rig.pull.gatherer;
-    rig.add_reader(0);
-    const SwarmPeer& peer = rig.add_peer(2, {0});
-    CHECK(!gatherer.gather(rig.now + 300ms, peer));
-    CHECK(rig.sent<RequestMessage>().empty());
-  }
-}
-
 TEST_SUITE("transfer/chunk_selector") {
-  TEST_CASE("a sole seeder gets one chunk at a time for a third of a beat, and two afterwards") {
+  TEST_CASE("a seeder of unknown rate is asked for two chunks at a time") {
     SwarmRig rig;
-    ChunkSelector& selector = rig.pull.selector;
     const SwarmPeer& seeder = rig.add_seeder(2);
-    selector.begin(rig.now);
-    rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{0},
-                              rig.now + 1s);
-    CHECK(!selector.has_room(rig.now + 333ms, seeder));
-    CHECK(selector.has_room(rig.now + 334ms, seeder));
-    rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{1},
-                              rig.now + 1s);
-    CHECK(!selector.has_room(rig.now + 334ms, seeder));
+    for (std::uint32_t chunk = 0; chunk < 2; ++chunk) {
+      CHECK(rig.pull.selector.has_room(seeder));
+      rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{chunk},
+                                rig.now + 1s);
+    }
+    CHECK(!rig.pull.selector.has_room(seeder));
   }
 
   TEST_CASE("in the endgame a chunk gets a second source after 200 ms") {
@@ -168,7 +58,7 @@ TEST_SUITE("transfer/chunk_selector") {
     const SwarmPeer& seeder = rig.add_seeder(2);
     rig.adopt_list(2);
     rig.fetch(0, 4);
-    selector.begin(rig.now);
+    for (std::uint32_t chunk = 0; chunk < 4; ++chunk) rig.make_pull_only(chunk);
     CHECK(!selector.pick(rig.now + 199ms, seeder));
     CHECK(selector.pick(rig.now + 200ms, seeder) == ChunkIndex{0});
   }
@@ -179,7 +69,7 @@ TEST_SUITE("transfer/pull_scheduler") {
     SwarmRig rig({.size = 2 * limits::GiB});
     rig.add_peer(2, {0});
     rig.add_reader(0);
-    rig.now += 1s;  // no stripe has come
+    rig.make_pull_only(0);
     rig.state.work.wake_peer(SwarmRig::node(2));
     rig.pull.pulls.run(rig.now, !rig.state.readers.empty());
     REQUIRE(rig.sent<RequestMessage>(2).size() == 32);
@@ -198,6 +88,7 @@ TEST_SUITE("transfer/pull_scheduler") {
     PullScheduler& pulls = rig.pull.pulls;
     rig.add_seeder(2);
     rig.adopt_list(2);
+    rig.make_pull_only(3);
     pulls.run(rig.now, !rig.state.readers.empty());
     CHECK(rig.sent<RequestMessage>().empty());
     rig.add_reader(3);

@@ -1,12 +1,14 @@
 // Statuses, link tests and the verdict on a node's own link.
 #include "transfer/links/link_keeper.hpp"
+
+#include "base/msg.hpp"
 #include "unit/identity_of.hpp"
 #include "unit/transfer/fixed_view.hpp"
 
 #include <doctest/doctest.h>
 #include <deque>
 
-namespace waggle::transfer::waves_test {
+namespace waggle::transfer::link_keeper_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -67,15 +69,18 @@ struct EchoRig {
   LinkKeeper keeper{node, board, out};
 };
 
-TEST_SUITE("transfer/waves") {
-  TEST_CASE("a status has the documented bytes, and its times follow the receiver's clock") {
-    const TimePoint sent = TimePoint() + 1h;
-    const Bytes bytes =
-        NodeStatus{100, true, false, WavePlace{sent - 5ms, 7}, {}, {9}}.encode(sent);
-    CHECK(std::ranges::equal(bytes, as_bytes("\x97\x17\x64\xc3\xc2\x92\x05\x07\xc0\x91\x09")));
-    CHECK(NodeStatus::decode(sent + 1h, bytes)->place == WavePlace{sent + 1h - 5ms, 7});
+TEST_SUITE("transfer/link_keeper") {
+  TEST_CASE("a status has the seven fields that release 0.5.0 reads, and that release's are read") {
+    const NodeStatus status{100, true};
+    const Bytes bytes = status.encode();
+    CHECK(std::ranges::equal(bytes, as_bytes("\x97\x17\x64\xc3\xc2\xc0\xc0\x90")));
     for (std::size_t size = 0; size < bytes.size(); ++size)
-      CHECK(!NodeStatus::decode(sent, ByteView(bytes).first(size)));
+      CHECK(!NodeStatus::decode(ByteView(bytes).first(size)));
+    MsgWriter old;
+    old.array(7).uint(23).uint(100).boolean(true).boolean(true);
+    old.array(2).uint(5).uint(7).array(2).uint(UINT32_MAX).uint(UINT64_MAX).array(32);
+    for (int segment = 0; segment < 32; ++segment) old.uint(UINT64_MAX);
+    CHECK(NodeStatus::decode(old.take()).value() == status);
   }
 
   TEST_CASE("a node measures its link once, with a bounded number of bytes") {
@@ -91,24 +96,16 @@ TEST_SUITE("transfer/waves") {
     }
   }
 
-  TEST_CASE("a segment can be followed while a node that is not slow keeps naming it") {
-    EchoRig rig;
-    const SwarmTag tag{{std::byte{9}}};
-    for (const bool is_slow : {true, false}) {
-      const Bytes sent = NodeStatus{.is_slow = is_slow, .segments = {9}}.encode(rig.now);
-      rig.keeper.heard(rig.now, rig.view.members[1], *NodeStatus::decode(rig.now, sent));
-      CHECK(rig.board.is_pulled(rig.now + 1s, tag) == !is_slow);
+  TEST_CASE("the test waits while only ranges are read, and during a multicast") {
+    for (const NodeActivity activity :
+         {NodeActivity{.reads_ranges = true},
+          NodeActivity{.reads_whole = true, .is_multicasting = true}}) {
+      EchoRig rig;
+      rig.run_for(3s, activity);
+      CHECK(rig.echoed == 0);
+      rig.run_for(3s);
+      CHECK(rig.board.own().rate > 0);
     }
-    CHECK(!rig.board.is_pulled(rig.now, SwarmTag{}));
-    CHECK(!rig.board.is_pulled(rig.now + 3s, tag));
-  }
-
-  TEST_CASE("the test waits while only ranges are read") {
-    EchoRig rig;
-    rig.run_for(3s, {.reads_ranges = true});
-    CHECK(rig.echoed == 0);
-    rig.run_for(3s);
-    CHECK(rig.board.own().rate > 0);
   }
 
   TEST_CASE("a node is slow only if a second test, with the faster node, agrees") {
@@ -194,4 +191,4 @@ TEST_SUITE("transfer/waves") {
 }
 
 }  // namespace
-}  // namespace waggle::transfer::waves_test
+}  // namespace waggle::transfer::link_keeper_test
