@@ -27,7 +27,7 @@ RESULTS_LOCK = threading.Lock()
 KEPT_FILES = 24
 KEPT_BYTES = 2048
 # Inputs that are whole stories reach so many features that libFuzzer's entropic schedule takes half of the time.
-STORIES = ("exchange", "gossip_session", "http_server")
+STORIES = ("exchange", "gossip_session", "http_server", "offers")
 LENGTH_MAX = {"http_server": 16384, "journal": 16384, "exchange": 16384, "gossip_session": 16384, "session_frames": 8192}
 
 

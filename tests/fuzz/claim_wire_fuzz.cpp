@@ -18,8 +18,8 @@ void run(ByteView bytes) {
     expect(PrecedenceMessage::decode(notice->encode()).has_value(), "a notice encodes again");
   if (const auto notice = OriginNotice::decode(bytes))
     expect(OriginNotice::decode(notice->encode()).has_value(), "an origin notice encodes again");
-  if (const auto status = NodeStatus::decode({}, bytes))
-    expect(NodeStatus::decode({}, status->encode({})) == status, "a status encodes again");
+  if (const auto status = NodeStatus::decode(bytes))
+    expect(NodeStatus::decode(status->encode()) == status, "a status encodes again");
   for (const ByteView message : node::ClaimBundles::split(bytes))
     expect(message.end() <= bytes.end(), "a message lies within its bundle");
   const auto packet = decode_claim(bytes);
@@ -67,7 +67,7 @@ std::vector<Bytes> seeds() {
     out.push_back(PaceMessage{kind, "https://registry.test:443"}.encode());
   out.push_back(PrecedenceMessage{}.encode());
   out.push_back(OriginNotice{}.encode());
-  out.push_back(NodeStatus{1, true, true, WavePlace{{}, 2}, {}, {3}}.encode({}));
+  out.push_back(NodeStatus{1, true}.encode());
   return out;
 }
 

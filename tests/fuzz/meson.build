@@ -4,7 +4,7 @@ fuzz_targets = {
   'config': config_dep, 'datagram': gossip_core_dep, 'docker_config': handlers_dep,
   'exchange': transfer_core_dep, 'gossip_session': gossip_core_dep, 'gossip_wire': gossip_core_dep, 'handshake': transfer_core_dep,
   'http_server': handlers_dep, 'journal': cache_dep, 'range': handlers_dep, 'repeat_request': handlers_dep, 'router': handlers_dep,
-  'object_table': object_table_dep, 'records': node_core_dep, 'writes': node_core_dep,
+  'object_table': object_table_dep, 'offers': transfer_core_dep, 'records': node_core_dep, 'writes': node_core_dep,
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_dep,
   'state_files': node_core_dep, 'text': node_core_dep, 'url': handlers_dep,
   'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep, 'cloud_formats': handlers_dep,

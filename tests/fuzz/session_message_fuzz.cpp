@@ -52,6 +52,7 @@ std::vector<Bytes> seeds() {
   Bitfield map(4);
   map.set(0);
   const HaveMap some{.all = false, .chunks = map};
+  const CellSet cells = CellSet({0, 9}) | CellSet({70, 300});
   const std::vector<SessionMessage> messages = {
       OpenMessage{tag, key.digest, key.origin, 3, {.all = true, .chunks = {}}},
       StateMessage{tag, std::nullopt, {}},
@@ -66,14 +67,16 @@ std::vector<Bytes> seeds() {
       GetMidstatesMessage{tag},
       MidstatesMessage{tag, limits::MiB, 1, 3, {Midstate{}}, {}, {}},
       CloseMessage{tag},
-      RelayMessage{tag, ChunkIndex{1}, 65536, limits::MiB, 9, {7}},
-      RelayVouchMessage{tag, ChunkIndex{1}, 9, 5, 7},
-      HeadMessage{tag, limits::MiB, {}, {}, {}, {7}},
+      HeadMessage{tag, limits::MiB, {}, {}, {}},
       FollowMessage{tag, 3},
       ReachedMessage{tag, 3, {Midstate{}}},
-      HearMessage{tag},
-      LostMessage{tag, ChunkIndex{1}, {0, 3}},
       WantRangesMessage{tag, {{{0, 4}, {9, 300}}}, true},
+      NeedMessage{.tag = tag, .need = cells, .wanted = cells, .piece_cells = 4},
+      OfferMessage{tag, 7, cells, {{{4, 8}, 1}}, cells},
+      TakeMessage{tag, 7, {4, 8}, false, cells, 3},
+      WithdrawMessage{tag, {4, 8}},
+      CastMessage{tag, limits::MiB, cells},
+      RetiredMessage{tag},
   };
   std::vector<Bytes> out;
   for (const auto& message : messages) out.push_back(encode(message));
