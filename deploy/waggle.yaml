@@ -34,7 +34,7 @@ transfer:
   max_memory: 0                 # for the buffers of transfers, at least 384MiB; 0 = 96MiB per worker, within a quarter of the memory
   connections_per_peer: 8       # the most TCP connections to one node, up to 32; more than one only while that is faster
   cross_zone: once              # once: content enters each zone one time | origin: each zone takes its own copy from the origin
-  relay: true                   # pass bytes on while they arrive; false: offer only verified chunks, and send no multicast
+  relay: true                   # pass bytes on while they arrive; false: only verified chunks, and send no multicast
   mesh_members: 64              # up to this cluster size, every pair of nodes keeps a session open; 0: connect on demand
   multicast: ""                 # group:port, such as 239.255.79.48:7948, to send new chunks once to all nodes; needs a multicast switch
   dscp: 0                       # DSCP value of transfer packets

@@ -42,9 +42,6 @@ class Fabric:
         self._slow_hosts, self._mbit = [(host, share) for host, share in shares if share != 1], row.mbit
         for host, share in self._slow_hosts:
             self.lab.slow_down(host, share * row.mbit)
-        import os  # TEMP
-        for h in hosts if os.environ.get("WIN") else []:  # TEMP
-            h.ip("route", "add", "10.9.1.1/32", "dev", "eth0", "window", os.environ["WIN"])  # TEMP
         if row.loss_percent:
             self._lose_packets(hosts[row.holders], row.loss_percent)
         self.zone_of = {host: "" for host in hosts}

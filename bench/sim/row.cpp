@@ -80,7 +80,7 @@ SimOptions sim_options(int argc, char** argv, const std::vector<std::string>& kn
   SimOptions options;
   options.nodes = defaults.nodes;
   for (const char* key : {"nodes", "rows", "seed", "long", "hours", "pause-every", "mib", "mbit",
-                          "core", "group", "offers", "timeline"}) {
+                          "core", "group", "timeline"}) {
     std::string name = defaults.prefix + key;
     std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
       return c == '-' ? '_' : static_cast<char>(std::toupper(c));

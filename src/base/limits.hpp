@@ -214,7 +214,7 @@ inline constexpr std::size_t list_waiters_per_session_max = 2;  ///< likewise
 inline constexpr std::size_t small_cluster_max = 64;  ///< members: all that want a blob meet
 inline constexpr std::size_t swarm_peers_out = 24;    ///< that a swarm chooses
 inline constexpr std::size_t swarm_peers_in_max = 72;
-inline constexpr std::size_t swarm_holders_max = 8;       ///< among those that it chooses
+inline constexpr std::size_t swarm_holders_max = 8;       ///< among its first choice
 inline constexpr std::size_t registrar_blobs_max = 4096;  ///< least recently used goes first
 inline constexpr std::size_t registrar_blobs_per_node_max =
     1024;  ///< made by one node's messages; its own oldest goes first

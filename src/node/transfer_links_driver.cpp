@@ -78,6 +78,7 @@ Result<void> TransferLinks::listen(const std::vector<Endpoint>& bound, const Key
     tcp.check_control = [checker = crec_checker_](ByteView frame) { return checker->check(frame); };
   }
   tcp.connections_per_peer = config_.transfer.connections_per_peer;
+  tcp.has_offers = config_.transfer.relay;
   transfer::MemoryScale(transfer_memory_bytes(config_.transfer))
       .apply(tcp.send_queue_bytes_max, tcp.tuning.inbox.bytes_max, tcp.tuning.early_bytes_max,
              tcp.tuning.spare_bytes_max);

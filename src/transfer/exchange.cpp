@@ -291,9 +291,13 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
           // It takes nothing any more, and gives to all that ask.
           served = served || (swarm != nullptr && swarm->blob().is_cached());
           // A pull from another host may have completed the layer of a container's idle swarm.
-          served = served || (swarm != nullptr && swarm->state().readers.have_container() &&
-                              swarm->idle_until() && !is_isolated(swarm->blob().key().origin) &&
-                              context.complete.contains(swarm->blob().key().digest));
+          // That swarm would offer only its own chunks.
+          if (!served && swarm != nullptr && swarm->state().readers.have_container() &&
+              swarm->idle_until() && !is_isolated(swarm->blob().key().origin) &&
+              context.complete.contains(swarm->blob().key().digest)) {
+            swarm->close(now);
+            served = true;
+          }
         }
         if constexpr (std::is_same_v<Message, HaveMessage>)
           SessionTable::pull_over(session, m.tag, m.chunks);
@@ -476,7 +480,8 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
     if (!is_banned) impl_->context.origin_link.handle(now, from, *of_origin);
   } else if (const auto notice = PrecedenceMessage::decode(payload)) {
     if (is_banned || notice->kind == PrecedenceMessage::Kind::wait) return;
-    if (notice->kind == PrecedenceMessage::Kind::yield) impl_->context.group.rest(now);
+    if (notice->kind == PrecedenceMessage::Kind::yield && notice->tag == SwarmTag())
+      impl_->context.group.rest(now);
     if (Swarm* swarm = impl_->wake(notice->tag)) swarm->pause().handle(now, notice->kind);
     return impl_->settle_woken(now);
   } else if (const auto lease = decode_lease(payload)) {
@@ -505,7 +510,8 @@ void Exchange::handle_timeout(TimePoint now) {
 
 void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide,
                               bool has_offers) {
-  impl_->context.sessions.add(now, session, peer, is_wide, has_offers);
+  impl_->context.sessions.add(now, session, peer, is_wide,
+                              has_offers && impl_->context.node.config().relays);
   impl_->context.board.tell(peer);
   impl_->context.sessions.find(session)->is_far = impl_->context.node.is_far(peer);
   for (const auto& [id, swarm] : impl_->swarms.wake_all())

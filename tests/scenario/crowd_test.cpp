@@ -79,7 +79,8 @@ TEST_SUITE("scenario/crowd") {
     std::size_t sessions = 0;
     for (sim::NodeIndex i = 0; i < world.size(); ++i) sessions += world.traffic(i).sessions_max;
     MESSAGE("done after ", seconds_of(world), " s, sessions: ", sessions / world.size());
-    CHECK(sessions / world.size() <= 32 + 2 * limits::swarm_peers_out);  // sixteen trees, and peers
+    CHECK(sessions / world.size() <=
+          32 + 2 * limits::swarm_peers_out);  // peers that it chooses, and others
     CHECK(world.origin_requests() == 20);
   }
 

@@ -1,4 +1,4 @@
-// Crowds on links so fast that stripes and requests are wider than one block.
+// Crowds on links so fast that pieces and requests are wider than one block.
 #include "sim/worlds/swarm_world.hpp"
 
 #include <doctest/doctest.h>
@@ -49,7 +49,7 @@ TEST_SUITE("scenario/fast_links") {
     CHECK(widest > limits::block_bytes);
   }
 
-  TEST_CASE("a node that begins to send wrong wide stripes spoils nobody's blob") {
+  TEST_CASE("a node that begins to send wrong wide pieces spoils nobody's blob") {
     for (const std::uint64_t seed : {1U, 2U, 3U}) {
       CAPTURE(seed);
       sim::SwarmWorld world(fast_links(seed));
@@ -65,7 +65,7 @@ TEST_SUITE("scenario/fast_links") {
     }
   }
 
-  TEST_CASE("two nodes die with wide stripes in hand") {
+  TEST_CASE("two nodes die with wide pieces in hand") {
     for (const std::uint64_t seed : {1U, 2U, 3U}) {
       CAPTURE(seed);
       sim::SwarmWorld world(fast_links(seed));

@@ -126,7 +126,7 @@ TEST_SUITE("scenario/first_bytes") {
     CHECK(upstream <= runs * blob.size * 101 / 100);
   }
 
-  TEST_CASE("a tenth of 32 dies with stripes in hand: nobody waits for five seconds") {
+  TEST_CASE("a tenth of 32 dies with pieces in hand: nobody waits for five seconds") {
     constexpr double rate = 9 * bytes_per_mbit;
     const sim::Blob blob = sim::make_blob("layer", 48 * MiB);
     for (const std::uint64_t seed : {11U, 33U, 43U}) {

@@ -65,15 +65,14 @@ TEST_SUITE("scenario/jobs") {
     }
   }
 
-  TEST_CASE("with offers, a wide job keeps its bounds on bytes and leaves nothing taken") {
+  TEST_CASE("a wide job keeps its bounds on bytes and leaves nothing taken") {
     for (const std::uint64_t seed : sim::seeds(30)) {
       auto plan = sim::JobPlan::draw(seed, {.nodes_max = 12, .is_wide = true});
-      plan.uses_offers = true;
       if (seed % 3 == 0) plan.draw_stops();
       for (const auto& violation : sim::violations_of(plan, sim::run_job(plan))) {
         FAIL_CHECK(violation.kind << ": " << violation.detail
                                   << "\nreplay: build-quick/tests/sim/sim_jobs " << seed
-                                  << " --wide --nodes-max=12 --offers"
+                                  << " --wide --nodes-max=12"
                                   << std::string(seed % 3 == 0 ? " --stops" : ""));
       }
     }
@@ -119,6 +118,7 @@ TEST_SUITE("scenario/jobs") {
       auto plan = job_across_two_zones();
       plan.uplink_rate = 5e6;
       plan.nodes[1].zone = zone;
+      plan.nodes[1].is_keyless = true;  // or it would probe its link with a chunk from the origin
       const auto result = sim::run_job(plan);
       const auto seconds = doctest::Approx(zone == 0 ? 3.36 : 6.71).epsilon(0.05);
       CHECK(to_seconds(result.nodes[1].time.value()) == seconds);

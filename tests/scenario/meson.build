@@ -30,6 +30,3 @@ endif
 scenario = executable('scenario', scenario_sources, override_options: 'unity=off',
   dependencies: [sim_dep, unit_deps])
 test('scenario', scenario, timeout: 600)
-# The stories about faults once more, with the scheduler in place of the relay.
-test('scenario-offers', scenario, env: {'WAGGLE_SIM_OFFERS': '1'}, timeout: 600,
-  args: '--source-file=*/churn_*,*/cold_pull_*,*/host_permits_*,*/liars_*,*/partition_*,*/registrar_*,*/swarm_test*,*/upstream_*')

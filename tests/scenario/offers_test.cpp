@@ -36,8 +36,7 @@ sim::JobPlan offers_job(std::initializer_list<sim::JobNode> nodes) {
                     .healthy_rate = link_rate,
                     .origin_rate = 4 * link_rate,
                     .ranges_at_once = 4,
-                    .nodes = nodes,
-                    .uses_offers = true};
+                    .nodes = nodes};
   for (const sim::JobNode& node : nodes) plan.zone_count = std::max(plan.zone_count, node.zone + 1);
   return plan;
 }
@@ -58,11 +57,9 @@ sim::JobResult check_job(const sim::JobPlan& plan, double factor) {
   return result;
 }
 
-/// A small generated job, as `sim_jobs SEED --wide --nodes-max=10 --mib=16 --offers` draws it.
+/// A small generated job, as `sim_jobs SEED --wide --nodes-max=10 --mib=16` draws it.
 sim::JobPlan drawn_job(std::uint64_t seed) {
-  auto plan = sim::JobPlan::draw(seed, {.nodes_max = 10, .mib = 16, .is_wide = true});
-  plan.uses_offers = true;
-  return plan;
+  return sim::JobPlan::draw(seed, {.nodes_max = 10, .mib = 16, .is_wide = true});
 }
 
 /// Plays the job. Nothing may leak, and every read of a sound node must end.
@@ -242,7 +239,6 @@ TEST_SUITE("scenario/offers") {
                                            .slow = 0,
                                            .pattern = sim::ReadPattern::whole,
                                            .is_wide = true});
-    plan.uses_offers = true;
     plan.draw_faults();
     check_job(plan, 6);
   }

@@ -77,7 +77,7 @@ TEST_SUITE("scenario/uneven") {
     }
   }
 
-  TEST_CASE("so it does in more zones than form one chain") {
+  TEST_CASE("so it does in eight zones") {
     UnevenJob job(24, 8, 0);
     job.run();
     CHECK(job.crossed() <= 8);
@@ -192,8 +192,8 @@ TEST_SUITE("scenario/uneven") {
     job.plan.cut_into(12, 3);
     job.slow_first(0.4);
     job.plan.slows_at_start = true;
-    SUBCASE("in the same wave") {}
-    SUBCASE("in an earlier wave") {
+    SUBCASE("when all start together") {}
+    SUBCASE("when it starts earlier") {
       for (std::size_t i = 0; i < 4; ++i) job.plan.nodes[i].start = 800ms;
     }
     job.run();
@@ -288,7 +288,7 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.35);
   }
 
-  TEST_CASE("a node that is a second late for a long download joins the relay at once") {
+  TEST_CASE("a node that is a second late for a long download keeps up with the others") {
     UnevenJob job(7, 1, 0);
     job.plan.cut_into(8, 8);
     job.spread_starts(200ms);
@@ -297,7 +297,7 @@ TEST_SUITE("scenario/uneven") {
     CHECK(job.slowest <= 1.12);
   }
 
-  TEST_CASE("a late node joins the relay when it has caught up") {
+  TEST_CASE("a late node that has caught up gets its bytes in pieces") {
     UnevenJob job(3, 1, 0);
     job.plan.origin_rate = UnevenJob::rate / 2;
     job.plan.nodes[2].start = 4s;

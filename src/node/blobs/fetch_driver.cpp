@@ -27,8 +27,7 @@ using transfer::FetchEnd;
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::size_t read_bytes = 256 * limits::KiB;
-/// Sent stripes wake a paused fetch. A fetch window that opens, or a session that stalls, is found
-/// by polling, and the link is idle until then.
+/// The end of a pause is found by polling, and the link is idle until then.
 constexpr auto pause_look = std::chrono::milliseconds(5);
 /// How a fetch waits for the running hash: FetchDriver::awaits_hash().
 constexpr auto hash_look = std::chrono::milliseconds(2);

@@ -143,9 +143,8 @@ class FetchDriver {
   boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_run(std::shared_ptr<Fetch> fetch,
                                                                      Run* run);
   /// The last `count` bytes of what is filled have just come.
-  /// @return true if more is waiting to be relayed than should be
+  /// @return true if the fetch is paused
   [[nodiscard]] bool note_received(Fetch& fetch, const Run& run, std::size_t count);
-  /// Whether it must, for relayed bytes that were here first.
   [[nodiscard]] bool is_paused(Fetch& fetch);
   boost::asio::awaitable<void> wait_out_pause(std::shared_ptr<Fetch> fetch);
   boost::asio::awaitable<bool> wait(std::shared_ptr<Fetch> fetch, std::function<bool()> ready);

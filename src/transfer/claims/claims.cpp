@@ -202,8 +202,8 @@ void Claims::Impl::send_news(const NodeId& to, const SwarmTag& tag, const WantMe
   std::erase(news.holders, to);
   std::vector<NodeId> wanters = table.wanters();
   std::erase(wanters, to);
-  // Half of the sample are the nearest, so that the swarms of different blobs share sessions.
-  const std::size_t near = std::min(wanters.size(), config.tuning.news_sample / 2);
+  // The node chooses the nearest as peers, so that the swarms of different blobs share sessions.
+  const std::size_t near = std::min(wanters.size(), limits::swarm_peers_out);
   std::ranges::partial_sort(wanters, wanters.begin() + static_cast<std::ptrdiff_t>(near), {},
                             [&](const NodeId& node) { return peer_distance(to, node); });
   prng.shuffle(std::span(wanters).subspan(near));

@@ -19,7 +19,7 @@ struct SeekerTuning {
       std::chrono::milliseconds(100), std::chrono::milliseconds(200),
       std::chrono::milliseconds(500), std::chrono::seconds(1)};
   /// The longest interval while the node holds a claim: a wanter that the fetcher does not know yet
-  /// gets no relayed data and must pull it later.
+  /// gets no offers from it.
   Duration fetcher_want_interval = std::chrono::milliseconds(200);
   /// The same for the fetcher of extent 0 during its first `first_extent_wants` WANTs. That covers
   /// one second; wanters that arrive later have missed the start anyway.

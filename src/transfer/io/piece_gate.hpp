@@ -11,30 +11,27 @@
 
 namespace waggle::transfer {
 
-/// Offers and their answers share that queue with the pieces, and cannot overtake them there.
+/// The bytes of a session that have not left the host.
+struct WaitingBytes {
+  std::uint64_t for_link = 0;        ///< in the queues of the network device
+  std::uint64_t for_connection = 0;  ///< not yet sent by TCP, perhaps because the taker is stuck
+};
+
+/// Offers and their answers share that queue with the pieces, and cannot overtake them there. So
+/// pieces pass at the link's stated rate, corrected by what the kernel still holds.
 class PieceGate {
  public:
-  /// The bytes of a session that have not left the host.
-  using Waiting = std::function<std::uint64_t(SessionId)>;
+  using Waiting = std::function<WaitingBytes(SessionId)>;
 
   /// Returns `now` if a piece may pass, and otherwise when to ask again.
   /// @param length  the piece's time on the uplink
-  /// @param waiting  is called only if the answer depends on it
   [[nodiscard]] TimePoint opens_at(TimePoint now, Duration length, const Waiting& waiting);
   void passed(TimePoint now, SessionId session, std::uint32_t bytes, Duration length);
 
  private:
-  struct Piece {
-    SessionId session{};
-    std::uint64_t bytes = 0;  ///< that had not left at the last look
-    Duration length{};        ///< of those
-    TimePoint stuck_at{};
-  };
-
-  [[nodiscard]] Duration queued() const;
-  void look(const Waiting& waiting);
-
-  std::vector<Piece> pieces_;  ///< oldest first
+  TimePoint free_at_{};  ///< when the uplink should have sent all that has passed
+  double seconds_per_byte_ = 0;
+  std::vector<SessionId> sessions_;  ///< that may have bytes waiting
 };
 
 }  // namespace waggle::transfer

@@ -1,8 +1,7 @@
-// The core bounds the queue: it makes no offers while many pieces wait.
+// The core makes no offers while many pieces wait here. A stuck taker's pieces wait in its session.
 #include "transfer/io/piece_queue_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 
@@ -20,7 +19,7 @@ void PieceQueue::pass_pieces() {
   if (pieces_.empty()) return;
   const auto waiting = [this](SessionId id) {
     const SessionHandle* session = find_(id);
-    return session == nullptr ? 0 : session->waiting_bytes();
+    return session == nullptr ? WaitingBytes() : session->waiting_bytes();
   };
   const TimePoint now = steady_now();
   for (; !pieces_.empty(); pieces_.pop_front()) {

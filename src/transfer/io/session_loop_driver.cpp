@@ -56,14 +56,14 @@ KernelTcpInfo tcp_info_of(int socket) {
   return info;
 }
 
-/// What TCP has not sent yet, and what waits in the queues of the network device.
-std::uint64_t bytes_in_host(int socket) {
+void add_bytes_in_host(int socket, WaitingBytes& bytes) {
   std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
   socklen_t size = sizeof(memory);
   static_cast<void>(::getsockopt(socket, SOL_SOCKET, SO_MEMINFO, memory.data(), &size));
   int unsent = 0;
   if (memory[SK_MEMINFO_WMEM_QUEUED] > 0) static_cast<void>(::ioctl(socket, SIOCOUTQNSD, &unsent));
-  return memory[SK_MEMINFO_WMEM_ALLOC] + static_cast<std::uint64_t>(unsent);
+  bytes.for_link += memory[SK_MEMINFO_WMEM_ALLOC];
+  bytes.for_connection += static_cast<std::uint64_t>(unsent);
 }
 
 /// The socket's totals.
@@ -269,10 +269,10 @@ void SessionHandle::observe_path() {
   path_.observe(now, readings);
 }
 
-std::uint64_t SessionHandle::waiting_bytes() const {
-  std::uint64_t bytes = queued_bytes();
+WaitingBytes SessionHandle::waiting_bytes() const {
+  WaitingBytes bytes{.for_connection = queued_bytes()};
   for (const Connection& connection : connections_) {
-    if (const auto socket = connection.socket.lock()) bytes += bytes_in_host(socket->get());
+    if (const auto socket = connection.socket.lock()) add_bytes_in_host(socket->get(), bytes);
   }
   return bytes;
 }

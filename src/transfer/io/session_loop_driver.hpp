@@ -8,6 +8,7 @@
 #include "base/ids.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "transfer/io/connection_id.hpp"
+#include "transfer/io/piece_gate.hpp"
 #include "transfer/io/send_queue_driver.hpp"
 #include "transfer/io/session_path.hpp"
 #include "transfer/session/handshake.hpp"
@@ -142,7 +143,7 @@ class SessionHandle {
   [[nodiscard]] boost::system::error_code reason() const { return reason_; }
   [[nodiscard]] std::size_t queued_bytes() const { return sending_->bytes(); }
   /// Those, and what the kernel has not yet put on the wire.
-  [[nodiscard]] std::uint64_t waiting_bytes() const;
+  [[nodiscard]] WaitingBytes waiting_bytes() const;
 
  private:
   struct Connection {

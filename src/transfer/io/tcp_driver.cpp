@@ -111,7 +111,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
     const auto connections = static_cast<std::uint32_t>(config.connections_per_peer);
     handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,
                                        (aes ? capability::aes_gcm | aegis : 0) | capability::wide |
-                                           capability::offers |
+                                           (config.has_offers ? capability::offers : 0) |
                                            connections << capability::connections_shift);
     shared_ = std::make_shared<TcpShared>();
     shared_->frames = std::make_shared<FramePool>(config.tuning.spare_bytes_max);

@@ -37,6 +37,7 @@ struct TcpConfig {
   std::string cluster_name = "waggle";
   std::size_t sessions_max = limits::sessions_max;
   std::size_t connections_per_peer = 1;  ///< the most; they are added while they raise the rate
+  bool has_offers = true;                ///< see capability::offers
   std::size_t half_open_max = limits::half_open_handshakes_max;
   std::size_t half_open_per_address_max = limits::half_open_per_address_max;
   std::size_t send_queue_bytes_max = limits::session_send_queue_bytes_max;

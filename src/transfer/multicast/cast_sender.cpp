@@ -23,9 +23,9 @@ constexpr Duration young_blob_time = std::chrono::seconds(1);
 
 // Older releases would drop the announcements, and readers of slices want different cells.
 bool CastSender::is_worthwhile(TimePoint now) const {
-  return group_.may_send(now) && blob_.may_offer() && node_.config().relays &&
-         !node_.view().has_relay_members() && !readers_.are_partial() &&
-         !candidates_.partial().has_slice_readers() && candidates_.wanter_count() >= listeners_min;
+  return group_.may_send(now) && blob_.may_offer() && !node_.view().has_relay_members() &&
+         !readers_.are_partial() && !candidates_.partial().has_slice_readers() &&
+         candidates_.wanter_count() >= listeners_min;
 }
 
 void CastSender::advance(TimePoint now) {

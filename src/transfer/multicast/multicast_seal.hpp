@@ -23,7 +23,7 @@ inline constexpr std::size_t multicast_header_bytes = 36;
 /// Control messages of one datagram, with their lengths.
 inline constexpr std::size_t multicast_control_bytes_max = 16 * limits::KiB;
 inline constexpr std::size_t multicast_messages_max = 16;
-/// With one relay frame behind them. IP cuts it into fragments.
+/// With one cell behind them. IP cuts it into fragments.
 inline constexpr std::size_t multicast_datagram_bytes_max =
     multicast_header_bytes + 1 + multicast_control_bytes_max + payload_header_bytes +
     limits::cell_bytes + record_tag_bytes;

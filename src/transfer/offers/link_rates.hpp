@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <bit>
-#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 
@@ -29,23 +28,23 @@ namespace waggle::transfer {
   return from_seconds(static_cast<double>(cells * cell_bytes) / rate_of(node));
 }
 
-/// A hop takes about ten pieces' time, so they are small beside the blob. Each costs four inputs
-/// of the core thread, so they last at least some hundred microseconds.
+/// A hop takes about a dozen pieces' time, so they are small beside the blob. Each costs three
+/// messages, so they last at least some hundred microseconds, and have 32 KiB unless the link is
+/// slow.
 [[nodiscard]] inline std::uint32_t piece_cells_for(const NodeStatus& node,
                                                    const BlobLayout& layout) {
   constexpr double pieces_per_blob = 2048;
   constexpr double piece_seconds_min = 0.0006;
   constexpr double piece_seconds_max = 0.004;
+  constexpr double slow_rate = 2e6;
   const double bytes =
       std::clamp(static_cast<double>(layout.size()) / pieces_per_blob,
                  rate_of(node) * piece_seconds_min, rate_of(node) * piece_seconds_max);
+  const std::uint64_t least = rate_of(node) < slow_rate ? 1 : 2;
   const std::uint64_t most =
       std::min<std::uint64_t>(piece_cells_max, layout.chunk_bytes() / cell_bytes);
-  const auto cells = static_cast<std::uint64_t>(std::max(
-                         {bytes, rate_of(node) * KNOB(MINMS, 0) / 1000,
-                          std::min(KNOB(KB, 0) * 1024, rate_of(node) * KNOB(MAXMS, 16) / 1000)})) /
-                     cell_bytes;
-  return static_cast<std::uint32_t>(std::bit_floor(std::clamp<std::uint64_t>(cells, 1, most)));
+  const auto cells = static_cast<std::uint64_t>(bytes) / cell_bytes;
+  return static_cast<std::uint32_t>(std::bit_floor(std::clamp(cells, least, most)));
 }
 
 /// The largest piece that a session carries.
@@ -61,7 +60,7 @@ namespace waggle::transfer {
 /// Needed cells before the result are *awaited*: a reader gets to them soon.
 [[nodiscard]] inline Cell awaited_end(const CellSet& need, std::uint32_t piece_cells) {
   constexpr std::uint64_t awaited_pieces = 256;
-  return need.after(static_cast<std::uint64_t>(KNOB(AW, awaited_pieces)) * piece_cells);
+  return need.after(awaited_pieces * piece_cells);
 }
 
 }  // namespace waggle::transfer

@@ -105,7 +105,7 @@ void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& messag
   if (is_new) describe(session, link);
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   blob->is_used = true;
-  edit(message.tag).set_taker(session, link, message, frame_cells);
+  edit(message.tag).set_taker(session, link, message, std::min(frame_cells, piece_cells(blob->layout)));
 }
 
 void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& message) {

@@ -18,6 +18,13 @@ constexpr std::size_t refusals_max = 5;
 /// A frozen peer keeps its session for a long time, and must not keep a node from the origin.
 constexpr Duration mute_after = std::chrono::seconds(1);
 
+/// One node may overstate its rate, and must not get all fetches by that.
+bool is_surely_slow(const StatusBoard& board) {
+  return board.own().is_slow || std::ranges::count_if(board.others(), [&](const auto& entry) {
+                                  return is_much_slower(board.own(), entry.second);
+                                }) > 1;
+}
+
 }  // namespace
 
 void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& message) {
@@ -115,7 +122,8 @@ void PeerCells::count(const NodeId& node, const Entry& entry) {
   const NodeStatus& status = board_.of(node);
   wanted_ = wanted_ | entry.wanted;
   if (!is_too_slow(node)) covered_ = covered_ | entry.expected;
-  if (may_change_fetcher_ && refused_.size() < refusals_max && is_slower(board_.own(), status)) {
+  if (may_change_fetcher_ && refused_.size() < refusals_max && is_slower(board_.own(), status) &&
+      is_surely_slow(board_)) {
     // A reader of a slice does not wait until a reader of the whole blob gets there.
     const bool is_patient = !readers_.are_partial() || readers_.are_in_order();
     ceded_ = ceded_ | (entry.wanted & CellSet({0, is_patient ? cells_max : entry.awaited_end}));

@@ -4,8 +4,17 @@
 #include "transfer/map_helpers.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace waggle::transfer {
+namespace {
+
+/// The doubt after one chunk in which all of a node's blocks were wrong. Each further one doubles
+/// it.
+constexpr double doubt_seconds = 0.5;
+constexpr double suspicion_max = 12;
+
+}  // namespace
 
 void PieceBlame::record(CellRun piece, const NodeId& sender, bool is_verified) {
   senders_[chunk_of(blob_.layout(), piece.first)].push_back({piece, sender, is_verified});
@@ -51,7 +60,9 @@ std::set<NodeId> PieceBlame::acquit_senders(ChunkIndex chunk) {
   for (const Piece& piece : *pieces) sent.add(piece.cells);
   if (!sent.contains(cells_of(blob_.layout(), chunk))) return acquitted;
   for (const Piece& piece : *pieces) {
-    if (!piece.cells.empty() && doubted_.erase(piece.sender) > 0) acquitted.insert(piece.sender);
+    if (piece.cells.empty() || doubted_.erase(piece.sender) == 0) continue;
+    suspicion_.erase(piece.sender);
+    acquitted.insert(piece.sender);
   }
   return acquitted;
 }
@@ -63,29 +74,61 @@ void PieceBlame::punish(TimePoint now, const NodeId& sender, const Case& failed,
     bans_.score(now, sender, PeerScores::wrong_bytes);
 }
 
+// Nodes that doubt each other get the same chunks from the source, and never exchange a piece that
+// could end the doubt. So it lapses, and the sooner the fewer of a node's blocks were wrong.
+std::set<NodeId> PieceBlame::judge(TimePoint now, const Case& failed,
+                                   std::span<const ChunkHash> truth, const Crec* crec) {
+  struct Blocks {
+    double sent = 0, wrong = 0;
+  };
+  std::map<NodeId, Blocks> by_sender;
+  for (std::uint32_t i = 0; i < truth.size(); ++i) {
+    const Cell first = cells_of(blob_.layout(), failed.chunk).first + i * block_cells;
+    const bool is_wrong = failed.blocks[i] != truth[i];
+    std::set<NodeId> senders;
+    bool are_verified = true;
+    for (const Piece& piece : failed.pieces) {
+      if (!piece.cells.overlaps({first, first + block_cells})) continue;
+      senders.insert(piece.sender);
+      are_verified = are_verified && piece.is_verified;
+    }
+    for (const NodeId& sender : senders) {
+      by_sender[sender].sent += 1;
+      by_sender[sender].wrong += is_wrong ? 1 : 0;
+    }
+    if (is_wrong && are_verified && senders.size() == 1)
+      punish(now, *senders.begin(), failed, crec);
+  }
+  std::set<NodeId> doubted;
+  for (const auto& [sender, blocks] : by_sender) {
+    if (blocks.wrong == 0) continue;
+    const double suspicion = suspicion_[sender] += blocks.wrong / blocks.sent;
+    doubted_[sender] =
+        now + from_seconds(doubt_seconds * (std::exp2(std::min(suspicion, suspicion_max)) - 1));
+    doubted.insert(sender);
+  }
+  return doubted;
+}
+
 std::set<NodeId> PieceBlame::chunk_proven(TimePoint now, ChunkIndex chunk,
                                           std::span<const ChunkHash> truth, const Crec* crec) {
   std::set<NodeId> changed = acquit_senders(chunk);
   forget(chunk);
   for (const Case& failed : cases_) {
     if (failed.chunk != chunk || failed.blocks.size() != truth.size()) continue;
-    for (std::uint32_t i = 0; i < truth.size(); ++i) {
-      if (failed.blocks[i] == truth[i]) continue;
-      const Cell first = cells_of(blob_.layout(), chunk).first + i * block_cells;
-      std::set<NodeId> senders;
-      bool are_verified = true;
-      for (const Piece& piece : failed.pieces) {
-        if (!piece.cells.overlaps({first, first + block_cells})) continue;
-        senders.insert(piece.sender);
-        are_verified = are_verified && piece.is_verified;
-      }
-      if (are_verified && senders.size() == 1) punish(now, *senders.begin(), failed, crec);
-      doubted_.insert(senders.begin(), senders.end());
-      changed.merge(senders);
-    }
+    changed.merge(judge(now, failed, truth, crec));
   }
   std::erase_if(cases_, [&](const Case& failed) { return failed.chunk == chunk; });
   return changed;
+}
+
+std::set<NodeId> PieceBlame::end_doubts(TimePoint until) {
+  std::set<NodeId> ended;
+  for (const auto& [node, end] : doubted_) {
+    if (end <= until) ended.insert(node);
+  }
+  for (const NodeId& node : ended) doubted_.erase(node);
+  return ended;
 }
 
 void PieceBlame::reset() {

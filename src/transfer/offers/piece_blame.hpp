@@ -16,8 +16,9 @@
 namespace waggle::transfer {
 
 /// A peer may pass wrong bytes on in good faith. So the sender of a wrong block is only *doubted*:
-/// it is asked for verified chunks alone, until one of its pieces proves right. If such a piece is
-/// wrong, the sender is set aside. It is banned if it has also named the true attestation.
+/// it is asked for verified chunks alone, for a while or until one of its pieces proves right. If
+/// such a piece is wrong, the sender is set aside. It is banned if it has also named the true
+/// attestation.
 class PieceBlame {
  public:
   PieceBlame(const BlobState& blob, BlameLedger& blame, PeerBans& bans)
@@ -42,7 +43,12 @@ class PieceBlame {
     claims_.erase(chunk);
   }
   /// A culprit has been found, whose bytes the others may only have passed on. Returns them.
-  [[nodiscard]] std::set<NodeId> clear_doubts() { return std::exchange(doubted_, {}); }
+  [[nodiscard]] std::set<NodeId> clear_doubts() {
+    suspicion_.clear();
+    return end_doubts(TimePoint::max());
+  }
+  /// Returns the nodes whose doubt lapses by then.
+  [[nodiscard]] std::set<NodeId> end_doubts(TimePoint until);
   void reset();
 
   [[nodiscard]] bool is_doubted(const NodeId& node) const { return doubted_.contains(node); }
@@ -70,6 +76,9 @@ class PieceBlame {
 
   /// Ends the doubt in the senders of a chunk that has passed. Returns those that were doubted.
   std::set<NodeId> acquit_senders(ChunkIndex chunk);
+  /// Returns the senders that are doubted for this case.
+  std::set<NodeId> judge(TimePoint now, const Case& failed, std::span<const ChunkHash> truth,
+                         const Crec* crec);
   /// The sender alone has sent a wrong block, as verified.
   void punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec);
 
@@ -77,10 +86,12 @@ class PieceBlame {
   BlameLedger& blame_;
   PeerBans& bans_;
 
+  /// The sum over the failed chunks of the share of a node's blocks that was wrong.
+  std::map<NodeId, double> suspicion_;
   std::map<ChunkIndex, std::vector<Piece>> senders_;
   std::map<ChunkIndex, Claims> claims_;
   std::vector<Case> cases_;
-  std::set<NodeId> doubted_;
+  std::map<NodeId, TimePoint> doubted_;
 };
 
 }  // namespace waggle::transfer

@@ -3,12 +3,10 @@
 
 namespace waggle::transfer {
 
-PiecePublisher::PiecePublisher(const LocalNode& node, const BlobState& blob,
-                               const FetchTable& fetches, const ArrivingChunks& arriving,
-                               ChunkVerifier& verifier, const HeadAttestation& head,
-                               OfferSender& sender, OutputQueue& out)
-    : offers_unverified_(node.config().relays),
-      blob_(blob),
+PiecePublisher::PiecePublisher(const BlobState& blob, const FetchTable& fetches,
+                               const ArrivingChunks& arriving, ChunkVerifier& verifier,
+                               const HeadAttestation& head, OfferSender& sender, OutputQueue& out)
+    : blob_(blob),
       fetches_(fetches),
       arriving_(arriving),
       verifier_(verifier),
@@ -37,7 +35,8 @@ std::uint32_t PiecePublisher::bytes_fetched(FetchId fetch, ChunkIndex chunk, std
   // A piece should not be cut where a read happens to end.
   const Cell end = std::min(all.first + filled / cell_bytes, all.end - 1);
   const Cell step = is_withholding_ ? 1 : sender_.piece_cells(blob_.layout());
-  if (offers_unverified_) add_own({all.first, std::max(all.first, end / step * step)});
+  // The blob's first cell lets readers start, so it does not wait for the rest of its piece.
+  add_own({all.first, std::max({all.first, end / step * step, std::min(end, Cell{1})})});
   return filled - before;
 }
 
@@ -72,8 +71,7 @@ void PiecePublisher::drop_unfetched() {
 }
 
 void PiecePublisher::piece_arrived(OfferedPiece piece, bool is_from_faster) {
-  if (offers_unverified_)
-    sender_.edit(blob_.tag()).add(piece.cells, piece.generation, is_from_faster);
+  sender_.edit(blob_.tag()).add(piece.cells, piece.generation, is_from_faster);
 }
 
 void PiecePublisher::chunk_stored(ChunkIndex chunk, bool is_fetched) {

@@ -16,9 +16,9 @@ namespace waggle::transfer {
 /// offers that cell only when it has hashed the chunk.
 class PiecePublisher final : public PieceStore {
  public:
-  PiecePublisher(const LocalNode& node, const BlobState& blob, const FetchTable& fetches,
-                 const ArrivingChunks& arriving, ChunkVerifier& verifier,
-                 const HeadAttestation& head, OfferSender& sender, OutputQueue& out);
+  PiecePublisher(const BlobState& blob, const FetchTable& fetches, const ArrivingChunks& arriving,
+                 ChunkVerifier& verifier, const HeadAttestation& head, OfferSender& sender,
+                 OutputQueue& out);
   ~PiecePublisher() override;
   PiecePublisher(const PiecePublisher&) = delete;
   PiecePublisher& operator=(const PiecePublisher&) = delete;
@@ -48,7 +48,6 @@ class PiecePublisher final : public PieceStore {
   /// @param cells  that this node has fetched
   void add_own(CellRun cells);
 
-  const bool offers_unverified_;
   const BlobState& blob_;
   const FetchTable& fetches_;
   const ArrivingChunks& arriving_;

@@ -11,7 +11,7 @@ namespace waggle::transfer {
 namespace {
 
 /// A late piece is accepted for so long. Until it comes, nothing more is taken from its sender.
-constexpr Duration late_piece_time = std::chrono::seconds(2);
+constexpr Duration late_piece_time = std::chrono::seconds(10);
 /// A piece may wait behind so many others before it is late.
 constexpr int timeout_pieces = 12;
 /// While a reader's next piece is further than this from the rarest one, every fourth take is for
@@ -52,6 +52,9 @@ OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cel
     return piece;
   };
   const Cell lowest = *cells.first_from();
+  // Senders offer these first. A taker that chose others would get the same cells as its peers.
+  const Cell named = offer.rarest.empty() ? cells_max : offer.rarest.front().cells.first;
+  if (cells.contains(named) && demand_.failed().contains(named)) return at(named);
   const Cell awaited = awaited_end(demand_.need(), piece_cells);
   std::optional<OfferedPiece> rarest;
   for (const OfferedPiece& rare : offer.rarest) {
@@ -92,7 +95,9 @@ bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
       readers_.is_awaited() && piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
   using enum TakeWindow::Part;
   TakeWindow::Part part = is_awaited ? awaited : later;
-  if (!demand_.fetching().empty() || window_.is_reserved(now)) part = spare;
+  // With less, a node that fetches a part of the blob falls behind the others for good.
+  if (!demand_.fetching().empty()) part = later;
+  if (window_.is_reserved(now)) part = spare;
   if (demand_.overdue().overlaps(piece)) part = overdue;
   if (!window_.has_room(link_time(candidates_.board().own(), announcer_.piece_cells()), part))
     return false;
@@ -121,7 +126,8 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   answer.is_full = cells.empty();
   if (answer.is_full) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
-  OfferedPiece piece = choose(message, cells, std::min(announcer_.piece_cells(), frame_cells));
+  const std::uint32_t senders_cells = piece_cells_for(candidates_.board().of(node), blob_.layout());
+  OfferedPiece piece = choose(message, cells, std::min({announcer_.piece_cells(), senders_cells, frame_cells}));
   // Hashes cover whole blocks, so a wrong one is only traced if it has a single sender.
   if (verified_only.overlaps(piece.cells) && piece.cells.size() < block_cells) {
     const CellSet block =
@@ -280,10 +286,14 @@ void PieceReceiver::handle_timeout(TimePoint now) {
     for (Cell cell = take.piece.cells.first; cell < take.piece.cells.end; ++cell) {
       if (!here_.contains(cell)) demand_.lose({cell, cell + 1});
     }
+    // If several peers are late, the path is full, and more takes would only lengthen its queue.
+    const auto is_other_late = [&](const Take& each) {
+      return each.is_late && each.node != take.node;
+    };
+    if (std::ranges::none_of(takes_, is_other_late)) take.room = {};
     announcer_.set_late(take.node, true);
     take.is_late = true;
     take.deadline = now + late_piece_time;
-    take.room = {};
   }
 }
 

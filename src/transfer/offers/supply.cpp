@@ -156,8 +156,9 @@ std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& n
   if (const CellSet overdue = taker.has_overdue ? need & taker.overdue : CellSet();
       overdue.first_in(cells())) {
     // If second copies went before all first ones, a busy source would end up sending everything.
-    return overdue.first_in(at_most_.front()) ? Rank{Urgency::overdue}
-                                              : Rank{Urgency::awaited, first_copy};
+    const bool is_retaken = taker.has_verified_only && overdue.first_in(taker.verified_only);
+    return is_retaken || overdue.first_in(at_most_.front()) ? Rank{Urgency::overdue}
+                                                            : Rank{Urgency::awaited, first_copy};
   }
   const TakerLink& link = *taker.link;
   const bool is_awaited = *first < taker.awaited_end;
@@ -265,6 +266,11 @@ Supply::Offer Supply::offer(const Choice& choice) {
   } else if (urgent.first_from() < taker.awaited_end) {
     const CellSet awaited({0, taker.awaited_end});
     urgent = urgent & (offer.copy == Copy::near ? awaited | at_most_.front() : awaited);
+  }
+  // A verified piece can be passed on, or convict a liar, only once its chunk is complete.
+  if (const auto first = urgent.first_in(offer.message.verified)) {
+    urgent = CellSet(piece_at(urgent, *first, taker.piece_cells));
+    if (taker.overdue.contains(*first)) turn_ = choice.taker;
   }
   offer.message.rarest = rarest_of(taker, std::move(urgent));
   WAGGLE_ASSERT(!offer.message.rarest.empty());

@@ -33,8 +33,7 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       imports_(context.node, blob_, state.candidates, peer_cells_, demand_, context.leases),
       blame_(blob_, proof.blame, context.bans),
       head_(context.node, blob_, arriving_, verifier_, context.bans, out_),
-      publisher_(context.node, blob_, state.fetches, arriving_, verifier_, head_, context.offers,
-                 out_),
+      publisher_(blob_, state.fetches, arriving_, verifier_, head_, context.offers, out_),
       announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_,
                  blame_, proof.blame, list_, out_),
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
@@ -182,6 +181,7 @@ Duration SwarmOffers::patience(TimePoint now) const {
 void SwarmOffers::tick(TimePoint now) {
   if (!blob_.may_offer()) return;
   have_peers_changed_ = true;
+  for (const NodeId& cleared : blame_.end_doubts(now)) announcer_.repeat_to(cleared);
   demand_.mark_overdue(now, patience(now), peer_cells_.stored());
   if (!demand_.awaited_for(now, overdue_wait_max).empty()) window_.reserve(now + reserve_time);
   peer_cells_.note_overdue(now, demand_.overdue());

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 namespace {
@@ -20,8 +19,7 @@ constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 }  // namespace
 
 std::uint64_t TakeWindow::size(Duration length) const {
-  const Duration size =
-      std::min(shortest_, delay_pieces_max * length) + int(KNOB(WP, window_pieces)) * length;
+  const Duration size = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
   return std::max<std::uint64_t>(1, size.count());
 }
 

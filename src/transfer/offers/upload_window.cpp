@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <utility>
-#include "transfer/offers/knob.hpp"
 
 namespace waggle::transfer {
 namespace {
@@ -14,7 +13,7 @@ constexpr int queued_pieces = 5;
 constexpr int queued_pieces_max = 12;
 /// So much of a round trip may be spent in queues. More would be this node's own queue, beyond the
 /// driver's sight, which a wider window would only lengthen.
-constexpr int trip_pieces_max = 6;
+constexpr int trip_pieces_max = 12;
 /// The pace of offers, and for how many pieces' time an unused part of it is saved.
 constexpr int offers_per_piece = 2;
 constexpr int burst_pieces = 3;
@@ -26,11 +25,10 @@ constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 }  // namespace
 
 bool UploadWindow::has_room(Duration length) const {
-  const Duration delay =
-      std::min(round_trip_, path_delay_ + int(KNOB(DP, trip_pieces_max)) * length);
+  const Duration delay = std::min(round_trip_, path_delay_ + trip_pieces_max * length);
   const double seconds = to_seconds(delay) / std::max(taken_share_, taken_share_min) / slowdown_;
-  return waiting_ < int(KNOB(QM, queued_pieces_max)) * length &&
-         open_ + waiting_ < from_seconds(seconds + KNOB(QP, queued_pieces) * to_seconds(length));
+  return waiting_ < queued_pieces_max * length &&
+         open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
 }
 
 Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * round_trip_; }

@@ -81,10 +81,9 @@ void ZoneImports::lease_next(TimePoint now) {
   fetched_ = demand_.fetching();
   const CellSet need =
       has_far_holder_ ? demand_.need() : demand_.need() & (peer_cells_.near() | peer_cells_.far());
-  const std::uint64_t lead =
-      std::max<std::uint64_t>(static_cast<std::uint64_t>(KNOB(IL, import_lead_pieces)) *
-                                  piece_cells_for(candidates_.board().own(), layout),
-                              layout.chunk_bytes() / cell_bytes);
+  const std::uint64_t lead = std::max<std::uint64_t>(
+      import_lead_pieces * piece_cells_for(candidates_.board().own(), layout),
+      layout.chunk_bytes() / cell_bytes);
   // Earlier cells may have appeared since a lease began, and the zone should not wait for those.
   const CellSet distant = demand_.need() & CellSet({need.after(3 * lead), cells_max});
   const CellSet unwanted = regular_ - demand_.wanted() - demand_.secured();

@@ -58,8 +58,11 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
     return candidates_.is_excluded(now, node) || blame_.is_set_aside(now, node) ||
            (candidates_.find(node)->retry_at > now && peers_.find(node) == nullptr);
   });
-  // While pieces come, a holder that has no room for this node yet has not failed.
-  if (all_refuse && !arriving_.has_piece_within(now, tuning_.holder_timeout)) return true;
+  // In a crowd a holder may have no room for this node, whose pieces then come through others.
+  const bool may_pieces_come = arriving_.has_piece_within(now, tuning_.holder_timeout) ||
+                               (now - progress_.last_from_peer() < tuning_.holder_timeout &&
+                                wanter_count() >= limits::swarm_peers_out);
+  if (all_refuse && !may_pieces_come) return true;
   if (is_link_full_ || now - progress_.last_from_peer() < tuning_.holder_timeout) return false;
   const bool is_crowded = wanter_count() >= candidates_.holders().size();
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;

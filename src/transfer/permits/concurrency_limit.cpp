@@ -45,7 +45,7 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
   const bool has_fallen =
       sample.rate < tuning_.collapse_share * reference_->rate &&
       sample.request_rate() < tuning_.collapse_share * reference_->request_rate();
-  // One low sample may be a pause of this node, of its disk or of the relay.
+  // One low sample may be a pause of this node or of its disk.
   was_low_ = has_fallen && !was_low_;
   if (was_low_) return;
   const double allowed = std::max(limit_, blobs);

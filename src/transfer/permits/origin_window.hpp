@@ -106,7 +106,7 @@ class OriginWindow {
   /// What the origin may have sent of a request beyond what was read. Socket buffers grow with a
   /// connection's best rate, and are full when the reading has slowed down.
   [[nodiscard]] std::uint64_t unread_bytes_max() const;
-  /// True if bytes of the origin have reached this node lately, directly or by relay.
+  /// True if bytes of the origin have reached this node lately, directly or through peers.
   [[nodiscard]] bool is_delivering(TimePoint now) const {
     return now < delivering_until_ || has_spent(now);
   }

@@ -44,7 +44,7 @@ struct PayloadHeader {
   ChunkIndex chunk{};
   std::uint32_t offset = 0;  ///< within the chunk [bytes]
   std::uint32_t length = 0;  ///< of a record: 0..limits::payload_bytes_max
-  bool relayed = false;      ///< part of a stripe announced by RELAY, not asked for
+  bool relayed = false;      ///< a piece that was taken, not a requested chunk
   // Of a record only.
   bool continues = false;  ///< the next record belongs to the same frame
   bool is_void = false;    ///< its data could not be read, and the whole frame is dropped

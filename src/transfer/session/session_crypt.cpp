@@ -90,8 +90,8 @@ class AegisRecord {
 };
 #endif
 
-/// Relayed bytes have left the processor's cache by the time they are sealed. A cipher is about as
-/// fast as memory, so the next step is loaded while this one is computed.
+/// Bytes that are passed on have left the processor's cache by the time they are sealed. A cipher
+/// is about as fast as memory, so the next step is loaded while this one is computed.
 template <class RecordOf>
 void seal_prefetching(RecordOf& one, ByteView data, MutableByteView sealed) {
   constexpr std::size_t step_bytes = 1024, ahead_bytes = 4096, line_bytes = 64;

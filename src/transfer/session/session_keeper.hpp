@@ -40,9 +40,8 @@ class SessionKeeper {
   [[nodiscard]] std::vector<SessionId> check_idle(TimePoint now, std::span<const NodeId> members,
                                                   std::set<SessionId> in_use);
 
-  /// True if a new session should evict an old one. In a large swarm the relay hops change with
-  /// every joining node, and a node without room for sessions could neither relay to it nor serve
-  /// it.
+  /// True if a new session should evict an old one. A node without room for sessions could not
+  /// serve a node that joins a large swarm.
   [[nodiscard]] bool is_crowded() const;
   /// Returns the least recently used session that is not needed and has nothing to send.
   [[nodiscard]] std::optional<SessionId> pick_eviction(TimePoint now,

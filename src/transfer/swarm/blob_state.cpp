@@ -32,6 +32,7 @@ BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmK
       server_(server_of(name_.key.origin)),
       is_provisional_(transfer::is_provisional(name_.key.origin)),
       is_transient_(transfer::is_transient(name_.key)),
+      passes_cells_(node.config().relays),
       digest_(name_.key.digest) {}
 
 std::uint64_t BlobState::turn_of(const NodeId& node) const { return turn_in(name_.tag, node); }

@@ -100,7 +100,7 @@ class BlobState {
   /// True if the blob's bytes travel in pieces (docs/design/scheduler.md). Otherwise whole chunks
   /// are requested. False while the size is unknown.
   [[nodiscard]] bool may_offer() const {
-    return !is_transient_ && !is_recovering() && size_ && !is_small();
+    return passes_cells_ && !is_transient_ && !is_recovering() && size_ && !is_small();
   }
 
   /// After a new size the caller must call clear_chunks().
@@ -154,6 +154,7 @@ class BlobState {
   const std::string server_;
   const bool is_provisional_;
   const bool is_transient_;
+  const bool passes_cells_;  ///< otherwise scattered cells would wait long for their chunks
   Digest digest_;
   std::optional<std::uint64_t> size_;
   bool is_size_confirmed_ = false;

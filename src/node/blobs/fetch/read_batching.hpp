@@ -12,9 +12,9 @@ namespace waggle::node {
 /// Follows the rate of all of a node's fetches together, since they share its core thread.
 class ReadBatching {
  public:
-  /// A batch holds what the node receives in this time, as a stripe does.
+  /// A batch holds what the node receives in this time.
   static constexpr Duration batch_period = std::chrono::milliseconds(10);
-  /// Smaller batches, at less than about 260 Mb/s, are not made: the relay gets each frame at once.
+  /// Smaller batches, at less than about 260 Mb/s, are not made: peers get each frame at once.
   static constexpr std::size_t batch_bytes_min = 320 * limits::KiB;
   static constexpr std::size_t batch_bytes_max = 4 * limits::MiB;
 

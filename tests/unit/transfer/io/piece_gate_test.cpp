@@ -19,13 +19,16 @@ struct PieceGateRig {
 
   /// Passes 100 pieces, each as soon as it may. Returns how long that took, in pieces' times.
   /// @param drain_time  in which the kernel sends one piece
-  double pass_pieces(Duration drain_time) {
+  /// @param queue  where the pieces wait until then
+  double pass_pieces(Duration drain_time,
+                     std::uint64_t WaitingBytes::*queue = &WaitingBytes::for_link) {
     const TimePoint start = now;
     TimePoint drained_at = now;
-    const auto waiting = [&](SessionId) -> std::uint64_t {
-      if (drained_at <= now) return 0;
-      return static_cast<std::uint64_t>(piece_bytes * to_seconds(drained_at - now) /
-                                        to_seconds(drain_time));
+    const auto waiting = [&](SessionId) {
+      WaitingBytes bytes;
+      bytes.*queue = static_cast<std::uint64_t>(
+          piece_bytes * to_seconds(std::max(drained_at, now) - now) / to_seconds(drain_time));
+      return bytes;
     };
     for (int passed = 0; passed < 100;) {
       const TimePoint at = gate.opens_at(now, piece_time, waiting);
@@ -49,7 +52,7 @@ struct PieceGateRig {
 
 TEST_SUITE("transfer/piece_gate") {
   TEST_CASE_FIXTURE(PieceGateRig, "the first piece passes at once, and so does one after a pause") {
-    const auto stuck = [](SessionId) -> std::uint64_t { return 100 * piece_bytes; };
+    const auto stuck = [](SessionId) { return WaitingBytes{.for_connection = 1U << 30U}; };
     CHECK(gate.opens_at(now, piece_time, stuck) == now);
     gate.passed(now, SessionId{1}, piece_bytes, piece_time);
     now += 10 * piece_time;
@@ -65,6 +68,10 @@ TEST_SUITE("transfer/piece_gate") {
   }
 
   TEST_CASE_FIXTURE(PieceGateRig, "bytes that are stuck in a socket do not close the gate") {
-    CHECK(pass_pieces(1h) < 120);
+    CHECK(pass_pieces(1h, &WaitingBytes::for_connection) < 120);
+  }
+
+  TEST_CASE_FIXTURE(PieceGateRig, "pieces pass later if the link is slower than stated") {
+    CHECK(pass_pieces(2 * piece_time) == doctest::Approx(200).epsilon(0.1));
   }
 }

@@ -140,6 +140,7 @@ TEST_SUITE("transfer/offering") {
         }
         CHECK(node.take_all(3, node.cells(0)).contains(0) == relays);
         CHECK(node.emitted<SendBlock>().empty() == !relays);
+        if (!relays) continue;  // whole chunks are requested instead
         node.need(3, {});
         if (fetches) {
           node.fetch_chunk(0);

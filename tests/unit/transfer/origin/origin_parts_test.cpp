@@ -276,11 +276,6 @@ TEST_SUITE("transfer/fetched_cells") {
       CHECK(rig.sent<OfferMessage>(2).empty() == !relays);
       for (const OfferMessage& offer : rig.sent<OfferMessage>(2))
         CHECK(!offer.cells.contains(cells.end - 1));  // it travels with the attestation
-      if (relays) continue;
-      rig.store(0);
-      publisher.chunk_stored(ChunkIndex{0}, true);
-      rig.context.offers.settle(rig.now);
-      CHECK(!rig.sent<OfferMessage>(2).empty());
     }
   }
 }
