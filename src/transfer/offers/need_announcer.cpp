@@ -41,7 +41,9 @@ NeedAnnouncer::Use NeedAnnouncer::use_of(TimePoint now, const SwarmPeer& peer) c
       blame_.is_set_aside(now, peer.node))
     return Use::none;
   const StatusBoard& board = candidates_.board();
-  if (has_level_holder_ && is_slower(board.of(peer.node), board.own())) return Use::overdue;
+  if (doubts_.is_accused(peer.node) ||
+      (has_level_holder_ && is_slower(board.of(peer.node), board.own())))
+    return Use::overdue;
   return candidates_.is_far(peer.node) ? Use::imports : Use::all;
 }
 
@@ -85,6 +87,7 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
   const bool is_prefetch = !readers_.is_awaited();
   to_all = std::exchange(was_prefetch_, is_prefetch) != is_prefetch || to_all;
   to_all = std::exchange(could_fetch_, can_fetch) != can_fetch || to_all;
+  to_all = std::exchange(accused_, doubts_.accused()) != doubts_.accused() || to_all;
   is_due_ = is_due_ || to_all;
   to_all = is_due_ && ready_at_ <= now;
   if (to_all) {
@@ -104,7 +107,8 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
                       .is_partial = readers_.are_partial(),
                       .is_in_order = readers_.are_in_order(),
                       .can_fetch = can_fetch,
-                      .is_listening = is_listening_};
+                      .is_listening = is_listening_,
+                      .accused = accused_};
   const auto tell = [&](const SwarmPeer& peer) {
     if (!peer.counted) return;
     const Use use = told_[peer.node] = use_of(now, peer);

@@ -74,6 +74,7 @@ class NeedAnnouncer {
   bool has_holder_ = false;
   bool has_level_holder_ = false;  ///< one that is not slower than this node
   bool was_prefetch_ = false, could_fetch_ = false, is_listening_ = false;
+  ShortName accused_ = 0;
 };
 
 }  // namespace waggle::transfer

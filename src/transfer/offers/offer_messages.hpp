@@ -30,6 +30,7 @@ struct NeedMessage {
   bool is_in_order = false;   ///< see WantRangesMessage
   bool can_fetch = false;     ///< the origin has neither refused nor failed it
   bool is_listening = false;  ///< it gets the blob by multicast
+  std::uint32_t accused = 0;  ///< the short name of a node that has sent wrong bytes as verified
 };
 
 struct OfferedPiece {

@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/timer_table.hpp"
+#include "transfer/claims/short_name.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/offers/link_rates.hpp"
 
@@ -103,9 +104,15 @@ void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& messag
   const auto [entry, is_new] = links_.try_emplace(session);
   TakerLink& link = entry->second;
   if (is_new) describe(session, link);
+  // Nothing is taken from an accused node, so it passes on as little as a slow one.
+  for (auto other = links_.begin(); message.accused != 0 && other != links_.end(); ++other) {
+    if (short_name(out_.sessions().find(other->first)->peer) == message.accused)
+      other->second.is_slower = true;
+  }
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   blob->is_used = true;
-  edit(message.tag).set_taker(session, link, message, std::min(frame_cells, piece_cells(blob->layout)));
+  edit(message.tag)
+      .set_taker(session, link, message, std::min(frame_cells, piece_cells(blob->layout)));
 }
 
 void OfferSender::handle(TimePoint now, SessionId session, const TakeMessage& message) {

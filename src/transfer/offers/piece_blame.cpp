@@ -13,6 +13,8 @@ namespace {
 /// it.
 constexpr double doubt_seconds = 0.5;
 constexpr double suspicion_max = 12;
+/// A liar may accuse others.
+constexpr std::size_t accused_max = 4;
 
 }  // namespace
 
@@ -67,8 +69,14 @@ std::set<NodeId> PieceBlame::acquit_senders(ChunkIndex chunk) {
   return acquitted;
 }
 
+void PieceBlame::accuse(ShortName name) {
+  if (name != 0 && accused_.size() < accused_max && std::ranges::count(accused_, name) == 0)
+    accused_.push_back(name);
+}
+
 void PieceBlame::punish(TimePoint now, const NodeId& sender, const Case& failed, const Crec* crec) {
   blame_.set_aside(now, sender);
+  accuse(short_name(sender));
   const std::optional<Claim>* claim = find_in(failed.claims, sender);
   if (crec != nullptr && claim != nullptr && *claim == Claim{crec->hash, crec->link})
     bans_.score(now, sender, PeerScores::wrong_bytes);

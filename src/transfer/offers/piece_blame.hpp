@@ -1,6 +1,7 @@
 // Who sent which piece of a chunk, and what follows when the chunk was wrong.
 #pragma once
 
+#include "transfer/claims/short_name.hpp"
 #include "transfer/offers/cell_set.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/blame_ledger.hpp"
@@ -51,7 +52,17 @@ class PieceBlame {
   [[nodiscard]] std::set<NodeId> end_doubts(TimePoint until);
   void reset();
 
-  [[nodiscard]] bool is_doubted(const NodeId& node) const { return doubted_.contains(node); }
+  [[nodiscard]] bool is_doubted(const NodeId& node) const {
+    return doubted_.contains(node) || is_accused(node);
+  }
+  [[nodiscard]] bool is_accused(const NodeId& node) const {
+    return std::ranges::count(accused_, short_name(node)) > 0;
+  }
+  /// Doubts the node for the rest of the download. Hearsay is enough, because a doubt costs an
+  /// honest node little. Without it, each of a liar's peers would let it spoil a chunk for all.
+  void accuse(ShortName name);
+  /// The latest name, or 0.
+  [[nodiscard]] ShortName accused() const { return accused_.empty() ? 0 : accused_.back(); }
 
  private:
   struct Piece {
@@ -91,6 +102,7 @@ class PieceBlame {
   std::map<ChunkIndex, std::vector<Piece>> senders_;
   std::map<ChunkIndex, Claims> claims_;
   std::vector<Case> cases_;
+  std::vector<ShortName> accused_;
   std::map<NodeId, TimePoint> doubted_;
 };
 

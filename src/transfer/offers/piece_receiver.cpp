@@ -127,7 +127,8 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   if (answer.is_full) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   const std::uint32_t senders_cells = piece_cells_for(candidates_.board().of(node), blob_.layout());
-  OfferedPiece piece = choose(message, cells, std::min({announcer_.piece_cells(), senders_cells, frame_cells}));
+  OfferedPiece piece =
+      choose(message, cells, std::min({announcer_.piece_cells(), senders_cells, frame_cells}));
   // Hashes cover whole blocks, so a wrong one is only traced if it has a single sender.
   if (verified_only.overlaps(piece.cells) && piece.cells.size() < block_cells) {
     const CellSet block =
@@ -223,7 +224,8 @@ void PieceReceiver::store(TimePoint now, const Take& take, ChunkIndex chunk) {
   here_.add(cells);
   demand_.secure(cells);
   blame_.record(cells, take.node, take.is_verified);
-  publisher_.piece_arrived(take.piece, is_slower(board.own(), board.of(take.node)));
+  if (!blame_.is_accused(take.node))
+    publisher_.piece_arrived(take.piece, is_slower(board.own(), board.of(take.node)));
   progress_.block_arrived(now, chunk);
   const CellRun all = cells_of(blob_.layout(), chunk);
   arriving_.add(now, chunk, cells.first - all.first, cells.end - all.first);

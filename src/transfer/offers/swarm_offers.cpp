@@ -45,6 +45,7 @@ void SwarmOffers::on_need(TimePoint now, const NodeId& node, const NeedMessage& 
   if (peers_.find(node) == nullptr) return;
   peer_cells_.heard(now, node);
   peer_cells_.set(now, node, message);
+  blame_.accuse(message.accused);
 }
 
 void SwarmOffers::on_offer(TimePoint now, SessionId session, const NodeId& node,
@@ -118,6 +119,7 @@ void SwarmOffers::peer_ready(TimePoint now, const SwarmPeer& peer) {
 void SwarmOffers::node_banned(const NodeId& node) {
   if (!blob_.may_offer()) return;
   have_peers_changed_ = true;
+  blame_.accuse(short_name(node));
   for (const NodeId& cleared : blame_.clear_doubts()) announcer_.repeat_to(cleared);
   for (const ChunkIndex chunk : arriving_.chunks()) {
     const Download* download = arriving_.download(chunk);
@@ -148,6 +150,7 @@ void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download downloa
     download.node = peer->node;
     download.from_complete = peer->all;
     verifier_.blame_sender(now, chunk, download, blocks);
+    blame_.accuse(short_name(peer->node));
     have_peers_changed_ = true;
   }
   blame_.chunk_failed(chunk, blocks);

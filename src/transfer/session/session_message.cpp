@@ -140,14 +140,14 @@ class Encoder {
     return out_.bin(m.signer.bytes).bin(m.signature.bytes).array(0).take();
   }
   Bytes operator()(const NeedMessage& m) {
-    begin(14, Kind::need, m.tag)
+    begin(15, Kind::need, m.tag)
         .bin(m.need.to_wire())
         .bin(m.wanted.to_wire())
         .bin(m.expected.to_wire())
         .bin(m.importing.to_wire());
     out_.bin(m.overdue.to_wire()).bin(m.verified_only.to_wire()).uint(m.piece_cells);
     out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order);
-    return out_.boolean(m.can_fetch).boolean(m.is_listening).take();
+    return out_.boolean(m.can_fetch).boolean(m.is_listening).uint(m.accused).take();
   }
   Bytes operator()(const OfferMessage& m) {
     begin(6, Kind::offer, m.tag).uint(m.serial).bin(m.cells.to_wire()).array(3 * m.rarest.size());
@@ -356,10 +356,10 @@ CellRun get_piece(MsgReader& in) {
 }
 
 NeedMessage get_need(MsgReader& in, const SwarmTag& tag) {
-  NeedMessage m{tag,           get_cells(in), get_cells(in), get_cells(in),
-                get_cells(in), get_cells(in), get_cells(in), get_u32(in, piece_cells_max),
-                in.boolean(),  in.boolean(),  in.boolean(),  in.boolean(),
-                in.boolean()};
+  NeedMessage m{tag,           get_cells(in),          get_cells(in), get_cells(in),
+                get_cells(in), get_cells(in),          get_cells(in), get_u32(in, piece_cells_max),
+                in.boolean(),  in.boolean(),           in.boolean(),  in.boolean(),
+                in.boolean(),  get_u32(in, UINT32_MAX)};
   if (in.ok() && !std::has_single_bit(m.piece_cells)) in.fail(BaseError::malformed);
   return m;
 }
