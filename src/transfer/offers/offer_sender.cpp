@@ -68,8 +68,14 @@ void OfferSender::serve_cached(const SwarmTag& tag, const Digest& digest, std::u
 void OfferSender::blob_gone(const Digest& digest) {
   std::erase_if(blobs_, [&](const auto& entry) {
     const bool is_gone = entry.second.store == nullptr && entry.second.digest == digest;
-    if (is_gone) awake_.erase(entry.first);
-    return is_gone;
+    if (!is_gone) return false;
+    awake_.erase(entry.first);
+    // Its takers ask for nothing, so only this tells them to look elsewhere.
+    for (const auto& [session, link] : links_) {
+      if (entry.second.supply.has_taker(session))
+        out_.send(session, RejectMessage{entry.first, std::nullopt, RejectReason::not_found});
+    }
+    return true;
   });
 }
 

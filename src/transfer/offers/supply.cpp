@@ -283,6 +283,8 @@ bool Supply::is_needed() const {
   return std::ranges::any_of(takers_, [](const Taker& taker) { return !taker.need.empty(); });
 }
 
+bool Supply::has_taker(SessionId session) const { return find_taker(takers_, session) != nullptr; }
+
 bool Supply::wants_verified(SessionId session, CellRun piece) const {
   const Taker* taker = find_taker(takers_, session);
   return taker != nullptr && taker->verified_only.overlaps(piece);

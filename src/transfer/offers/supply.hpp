@@ -84,6 +84,7 @@ class Supply {
 
   [[nodiscard]] const CellSet& cells() const { return at_most_.back(); }
   [[nodiscard]] bool is_needed() const;
+  [[nodiscard]] bool has_taker(SessionId session) const;
   [[nodiscard]] bool wants_verified(SessionId session, CellRun piece) const;
   void check_invariants() const;
 

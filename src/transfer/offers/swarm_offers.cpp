@@ -150,7 +150,6 @@ void SwarmOffers::chunk_failed(TimePoint now, ChunkIndex chunk, Download downloa
     download.node = peer->node;
     download.from_complete = peer->all;
     verifier_.blame_sender(now, chunk, download, blocks);
-    blame_.accuse(short_name(peer->node));
     have_peers_changed_ = true;
   }
   blame_.chunk_failed(chunk, blocks);

@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/timer_table.hpp"
+#include "transfer/offers/link_rates.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 
@@ -403,7 +404,11 @@ void Swarm::tick(TimePoint now) {
   pull_.responses.expire(now);
   proof_.verifier.stop_awaiting_links();
   pieces_.offers.tick(now);
-  if (now - blob().began() >= tuning_.holders_period) state_.peers.widen_if_few();
+  // More peers cost sessions, and do not speed up a blob that the link carries in a moment.
+  const Duration blob_time =
+      link_time(state_.candidates.board().own(), blob().size().value_or(0) / cell_bytes);
+  if (std::min(now - blob().began(), blob_time) >= tuning_.holders_period)
+    state_.peers.widen_if_few();
   proof_.prover.choose_leader(now);
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
