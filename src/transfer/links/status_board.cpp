@@ -19,6 +19,7 @@ void StatusBoard::publish(TimePoint now, const NodeStatus& status, bool repeats)
   const bool is_new = std::exchange(own_, status) != status;
   if (!is_new && (!repeats || now - sent_at_ < status_period)) return;
   sent_at_ = now;
+  out_.sessions().set_link_rate(status.rate);
   is_changed_ = is_changed_ || is_new;
   if (node_.is_cluster_large()) {
     for (const auto& [id, session] : out_.sessions().all()) tell(session.peer);

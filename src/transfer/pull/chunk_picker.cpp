@@ -6,6 +6,9 @@
 namespace waggle::transfer {
 namespace {
 
+/// The share of the requests to a scarce holder that go to a playback window.
+constexpr double scarce_window_share = 0.1;
+
 std::optional<ChunkIndex> rarest(const Bitfield& open, std::size_t from, std::size_t end,
                                  const ChunkPicker::Allowed& allowed,
                                  const Availability& availability, Prng& prng) {
@@ -39,6 +42,24 @@ PlaybackWindow PlaybackWindow::at(const BlobLayout& layout, std::uint64_t offset
   return {.first = first,
           .urgent = std::min(count, first + tuning.urgent_chunks),
           .end = std::min(count, first + std::max(tuning.window_chunks_min, wide))};
+}
+
+std::optional<ChunkIndex> ChunkPicker::pick_scarce(const Bitfield& open, const Allowed& allowed,
+                                                   const Availability& availability,
+                                                   std::size_t askers, Prng& prng) const {
+  const Allowed only_here = [&](ChunkIndex chunk) {
+    return availability.count(chunk) == availability.complete() && allowed(chunk);
+  };
+  for (const PlaybackWindow& window : windows_) {
+    if (prng.below(askers + 1) == 0) {
+      if (auto chunk = rarest(open, window.first, window.urgent, only_here, availability, prng))
+        return chunk;
+    }
+    if (!prng.chance(scarce_window_share)) continue;
+    if (auto chunk = rarest(open, window.first, window.end, only_here, availability, prng))
+      return chunk;
+  }
+  return rarest(open, 0, open.size(), only_here, availability, prng);
 }
 
 std::optional<ChunkIndex> ChunkPicker::pick(const Bitfield& open, const Allowed& allowed,

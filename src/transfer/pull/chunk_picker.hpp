@@ -37,6 +37,13 @@ class ChunkPicker {
   void set_windows(std::vector<PlaybackWindow> windows) { windows_ = std::move(windows); }
   [[nodiscard]] std::span<const PlaybackWindow> windows() const { return windows_; }
 
+  /// Like pick(), for a holder that many ask: only what no partial peer has. Nodes that ask in the
+  /// same order have nothing to give each other, so few follow their readers.
+  /// @param askers  the partial peers
+  [[nodiscard]] std::optional<ChunkIndex> pick_scarce(const Bitfield& open, const Allowed& allowed,
+                                                      const Availability& availability,
+                                                      std::size_t askers, Prng& prng) const;
+
   /// The next chunk out of `open` (lacking, nobody asked) that `allowed` admits for this peer:
   /// urgent chunks in order,
   /// windows rarest first, then the whole blob rarest first; ties by the PRNG.

@@ -29,12 +29,23 @@ ChunkSelector::ChunkSelector(const LocalNode& node, const BlobState& blob, const
       prng_(prng),
       tuning_(node.tuning().pulls) {}
 
+std::size_t ChunkSelector::partial_count() const {
+  return count_values(peers_.all(), [](const SwarmPeer& peer) {
+    return peer.counted && peer.is_in_reach && !peer.all;
+  });
+}
+
+// Beside offers, a lease already keeps nodes from requesting the same chunk.
+bool ChunkSelector::are_holders_scarce() const {
+  return !blob_.may_offer() && partial_count() > 2 * std::size_t{peers_.availability().complete()};
+}
+
 bool ChunkSelector::has_room(const SwarmPeer& peer) const {
   const std::uint64_t chunk_bytes = blob_.layout().chunk_bytes();
   const auto by_rate =
       static_cast<std::size_t>(peer.rate.rate().value_or(0) * to_seconds(tuning_.pipeline_time)) /
       chunk_bytes;
-  const std::size_t least = peer.all ? tuning_.seeder_pipeline_chunks : 1;
+  const std::size_t least = peer.all && !are_holders_scarce() ? tuning_.seeder_pipeline_chunks : 1;
   const std::size_t depth = peers_.is_slow(peer) ? 1 : std::max(least, by_rate);
   const Downloads& downloads = assembler_.downloads();
   return downloads.active_of(peer.session) < depth &&
@@ -54,8 +65,15 @@ std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& pe
   const auto allowed = [&](ChunkIndex chunk) {
     return readers_.wants(chunk) && may_request(now, peer, chunk);
   };
-  const auto chunk =
-      readers_.picker().pick(assembler_.unassigned(), allowed, peers_.availability(), prng_);
+  const ChunkPicker& picker = readers_.picker();
+  const bool is_scarce = peer.all && are_holders_scarce();
+  std::optional<ChunkIndex> chunk;
+  if (is_scarce)
+    chunk = picker.pick_scarce(assembler_.unassigned(), allowed, peers_.availability(),
+                               partial_count(), prng_);
+  // A scarce holder is asked for what partial peers have too only if it would otherwise be idle.
+  if (!chunk && !(is_scarce && assembler_.downloads().active_of(peer.session) > 0))
+    chunk = picker.pick(assembler_.unassigned(), allowed, peers_.availability(), prng_);
   return chunk ? chunk : pick_endgame(now, peer);
 }
 
@@ -78,7 +96,7 @@ std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const Swar
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const SwarmPeer& peer) const {
-  const bool has_capacity = peer.all && peers_.availability().complete() >= 2;
+  const bool has_capacity = peer.all && peers_.availability().complete() >= 2 && !are_holders_scarce();
   if (!has_capacity || (!peer.rate.rate() && !readers_.are_sparse())) return std::nullopt;
   // While several holders deliver slices, a chunk is late because they share this node's link.
   if (readers_.are_slicing() && assembler_.downloads().active_of(peer.session) > 0)

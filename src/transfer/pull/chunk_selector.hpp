@@ -34,6 +34,9 @@ class ChunkSelector {
   [[nodiscard]] std::optional<ChunkIndex> pick(TimePoint now, const SwarmPeer& peer);
 
  private:
+  [[nodiscard]] std::size_t partial_count() const;
+  /// True if so many ask each holder that it should send each chunk once.
+  [[nodiscard]] bool are_holders_scarce() const;
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
     return offers_.may_request(peer, chunk) && sources_.may_request(now, peer, chunk);
   }

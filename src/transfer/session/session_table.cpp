@@ -42,15 +42,19 @@ std::optional<SessionId> SessionTable::newest(const NodeId& peer) const {
 bool SessionTable::take_request(TimePoint now, Session& session, bool continues_chunk) {
   if (session.unsent_blocks >= limits::requests_per_peer_max) return false;
   if (!session.is_served()) {
-    std::size_t served = 0, late = 0;
+    std::size_t served = 0, late = 0, blocks = 0;
     for (const auto& [id, other] : sessions_) {
       const Duration waited = now - other.blocks_moved;
       if (!other.is_served() || waited >= tuning_.upload_dead_after) continue;
       ++served;
+      blocks += other.unsent_blocks;
       if (waited >= tuning_.upload_late_after) ++late;
     }
-    if (!continues_chunk && served >= tuning_.uploads_max && late >= tuning_.late_uploads_min)
-      return false;
+    const bool is_late = served >= tuning_.uploads_max && late >= tuning_.late_uploads_min;
+    const bool will_be_late = link_rate_ > 0 && served >= tuning_.late_uploads_min &&
+                              static_cast<double>(blocks * limits::block_bytes) >=
+                                  static_cast<double>(link_rate_) * to_seconds(tuning_.upload_late_after);
+    if (!continues_chunk && (is_late || will_be_late)) return false;
     session.blocks_moved = now;
   }
   ++session.unsent_blocks;

@@ -73,10 +73,8 @@ class SessionTable {
   [[nodiscard]] const std::map<SessionId, Session>& all() const { return sessions_; }
   [[nodiscard]] std::size_t unsent_blocks() const { return unsent_blocks_; }
 
-  /// A block that the other end asks for. @return whether it is to be sent: not while
-  /// limits::requests_per_peer_max of them wait for it, nor, when it has nothing to come, while six
-  /// others have and two of them wait half a second for more. A few who soon have a whole chunk,
-  /// and can give it to the rest, are worth more than many with a part each.
+  /// Returns true if a requested block is to be sent. A session may have
+  /// limits::requests_per_peer_max unsent ones; one that has none is admitted by UplinkTuning.
   [[nodiscard]] bool take_request(TimePoint now, Session& session, bool continues_chunk = false);
   void block_sent(TimePoint now, Session& session);
   /// A request that was taken, for `length` bytes of a chunk.
@@ -85,9 +83,12 @@ class SessionTable {
   /// The other end has these chunks, or does not want them any more.
   static void pull_over(Session& session, const SwarmTag& tag, std::span<const ChunkIndex> chunks);
   void check_invariants() const;
+  /// This node's [bytes/s]; 0 if it is unknown.
+  void set_link_rate(std::uint64_t rate) { link_rate_ = rate; }
 
  private:
   UplinkTuning tuning_;
+  std::uint64_t link_rate_ = 0;
   std::map<SessionId, Session> sessions_;
   std::unordered_map<SessionId, Session*> by_id_;  ///< for find(), which every frame calls often
   std::unordered_map<NodeId, std::set<SessionId>> by_peer_;

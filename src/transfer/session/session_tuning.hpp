@@ -36,6 +36,7 @@ struct UplinkTuning {
   /// A further peer is answered BUSY while `uploads_max` peers are served and `late_uploads_min` of
   /// them have waited `upload_late_after` for a block. A few peers with a whole chunk can serve the
   /// rest; many with a part each cannot. One late peer alone may just have stopped reading.
+  /// Peers that ask together are not late yet, so two whose blocks take that long are enough too.
   std::size_t uploads_max = 6;
   std::size_t late_uploads_min = 2;
   Duration upload_late_after = std::chrono::milliseconds(500);

@@ -59,7 +59,7 @@ void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source,
   const std::uint64_t bytes = blob_.layout().chunk_size(chunk);
   if (source == ChunkSource::peer) out_.stats().peer_bytes += bytes;
   if (source == ChunkSource::upstream) out_.stats().upstream_chunk_bytes += bytes;
-  haves_.queue(now, chunk);
+  haves_.queue(now, chunk, source == ChunkSource::upstream);
   const ExtentIndex extent = blob_.layout().extent_of(chunk);
   if (blob_.complete_extent(extent)) held_.extent_completed(now, extent);
   proofs_.advance(now);

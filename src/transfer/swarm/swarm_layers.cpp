@@ -58,7 +58,7 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, PieceLayer
 
 PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                      PieceLayer& pieces)
-    : haves(state.blob, state.peers, context.out, context.node.tuning().haves),
+    : haves(state.blob, state.peers, context.out, context.prng, context.node.tuning().haves),
       connector(context.node, state.blob, state.work, state.candidates, state.peers,
                 state.assembler, proof.list, context.out),
       tracker(state.blob, state.work, state.candidates, state.peers, state.assembler,

@@ -136,6 +136,10 @@ struct SwarmTuning {
     Duration delay = std::chrono::milliseconds(10);
     /// The same while no peer requests whole chunks.
     Duration beside_offers = std::chrono::seconds(1);
+    /// Of the peers that request chunks, so many hear at once of one that only this node has.
+    std::size_t first_recipients = 2;
+    /// The others hear of it after this time. On a slow link a chunk takes a second.
+    Duration withheld_for = std::chrono::seconds(2);
   } haves{};
 
   /// ChunkSources.

@@ -97,7 +97,7 @@ TEST_SUITE("transfer/have_batcher") {
   TEST_CASE("a blob's last chunk is announced at once") {
     SwarmRig rig({.size = 20'000});
     rig.store(0);
-    rig.pull.haves.queue(rig.now, ChunkIndex{0});
+    rig.pull.haves.queue(rig.now, ChunkIndex{0}, false);
     CHECK(rig.pull.haves.deadline() == rig.now);
   }
 
@@ -106,8 +106,8 @@ TEST_SUITE("transfer/have_batcher") {
     HaveBatcher& haves = rig.pull.haves;
     rig.add_peer(2, {1});
     const TimePoint due = rig.now + rig.config.tuning.swarm.haves.beside_offers;
-    haves.queue(rig.now, ChunkIndex{1});
-    haves.queue(rig.now + 1ms, ChunkIndex{2});
+    haves.queue(rig.now, ChunkIndex{1}, false);
+    haves.queue(rig.now + 1ms, ChunkIndex{2}, false);
     CHECK(haves.deadline() == due);
     haves.flush(due);
     CHECK(rig.sent<HaveMessage>(2).at(0).chunks == std::vector{ChunkIndex{2}});
