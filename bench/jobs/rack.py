@@ -3,12 +3,14 @@
 import contextlib
 import os
 import shutil
+import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from fabric import Fabric
+from lab import ROOT
 from peers.swarm.lab import ORIGIN_PORT, Blob, OriginServer
 from rows import Row
 
@@ -30,6 +32,7 @@ class Rack:
         self.fabric = Fabric(scratch, row, queue_ms, origin_mbit)
         self._lab, self._settings, self._keep_in = self.fabric.lab, row.config, keep_in
         self._origin, self.hosts = self._lab.origin, self._lab.hosts
+        self._old_daemon = _latest_release() / "waggled" if row.is_half_upgraded else None
         with self._origin.inside():
             self._hub = MockHub(scratch, self._origin.address)
         self.web, self.hub = f"http://{self._origin.address}:{ORIGIN_PORT}", self._hub.endpoint
@@ -76,7 +79,10 @@ class Rack:
         """A new cluster with empty caches."""
         seeds = [host.address for host in self.hosts[:2]]
         configs = {host: merged(self._config(host), self._settings) for host in self.hosts}
-        nodes = [self._lab.lan.node(host, seeds, config, [f"{host.address}:7947"]).start() for host, config in configs.items()]
+        nodes = [self._lab.lan.node(host, seeds, config, [f"{host.address}:7947"]) for host, config in configs.items()]
+        for number, node in enumerate(nodes):
+            node.waggled = self._old_daemon if number % 2 else None
+            node.start()
         wait_for(lambda: all(node.ready() and node.alive_members() == len(nodes) for node in nodes), 60, "the cluster forms", 0.2)
         time.sleep(1.5)  # members open their sessions one second after they have met
         try:
@@ -88,6 +94,10 @@ class Rack:
         for node in nodes:
             shutil.rmtree(os.path.join(node.home, "data"))
             os.unlink(node.process.log)
+
+
+def _latest_release() -> Path:
+    return Path(subprocess.run([f"{ROOT}/dev.d/release/release.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
 
 
 def _keep_records(nodes: list[Any], parent: Path) -> None:

@@ -21,6 +21,7 @@ class Row:
     nodes: int = 7
     holders: int = 0  # the first nodes have the content beforehand; the others are the readers
     idle: int = 0  # further members, which neither hold nor read
+    is_half_upgraded: bool = False  # every second node, from the second on, runs the latest release
     config: dict[str, Any] = field(default_factory=dict)
     cap: int = 0  # transfer.max_download, or max_upload for an upload, in bytes per second
     is_paused: bool = False
@@ -137,13 +138,14 @@ _CLUSTERS = {
     "slow-10": replace(_SLOW, rates=(0.1,)),
     "lossy": replace(_SLOW, loss_percent=2),
     "late": replace(IMAGE, nodes=6, start_spread=1, goals={"slowest": 1.35}),
+    "half-upgraded": replace(IMAGE, nodes=8, is_half_upgraded=True, goals={"copies_max": 1.1, "slowest": None}),
 }
 # A publication has no origin, so its publisher is always a holder.
 UNEVEN = {f"{name}-{kind}": replace(row, source=content.source, files=content.files, client=content.client, mib=0,
                                     holders=row.holders or int(content is PUBLICATION))
           for name, row in _CLUSTERS.items()
           for kind, content in {"image": IMAGE, "model": MODEL, "s3": OBJECTS, "publication": PUBLICATION}.items()
-          if content is not PUBLICATION or name not in ("zones-cold", "zones-origin", "rollout-cold")}
+          if content is not PUBLICATION or name not in ("zones-cold", "zones-origin", "rollout-cold", "half-upgraded")}
 
 _SLOW_RANGES = Row("hub", nodes=8, mib=48, mbit=40, at_once=4, rates=(0.1, 0.1), pattern=patterns.parts_and_a_quarter,
                    starts=(0, 0.35, *[0.4] * 6), has_own_bounds=True, goals={"slowest": 1.6})

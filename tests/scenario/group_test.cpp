@@ -99,7 +99,7 @@ TEST_SUITE("scenario/group") {
       while (!others_done() && world.now() < TimePoint{} + 60s)
         world.run_until(world.now() + 100ms);
       // It alone would take 84 s, another one 8.4 s.
-      CHECK(world.now() < TimePoint{} + 19s);
+      CHECK(to_seconds(world.now() - TimePoint{}) < 19);
     }
   }
 

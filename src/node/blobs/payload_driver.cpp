@@ -260,13 +260,8 @@ void PayloadDriver::verify_chunk(
     *taken = std::move(buffer->second);
     buffers_.erase(buffer);
   }
-  auto verified = while_open(
-      command.swarm, [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
-                      done = std::move(done)](transfer::CheckedChunk checked) {
-        const bool may_be_mended = std::get<SessionId>(key) == transfer::piece_source;
-        if (checked.verdict == ChunkVerdict::mismatch && may_be_mended) {
-          buffers_.try_emplace(key, std::move(*taken));
-        }
+  auto verified =
+      while_open(command.swarm, [done = std::move(done)](transfer::CheckedChunk checked) {
         done(checked.verdict, std::move(checked.blocks));
       });
   chunks_.verify(partial, command, taken, std::move(verified));

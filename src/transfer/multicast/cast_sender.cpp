@@ -10,7 +10,10 @@ namespace {
 /// A single listener is served as cheaply, and reliably, on its session.
 constexpr std::size_t listeners_min = 2;
 /// Many networks carry no multicast, and nothing but the peers' silence shows that.
-constexpr Duration listener_patience = std::chrono::seconds(1);
+constexpr Duration patience = std::chrono::seconds(1);
+/// Below this share of the link's rate, offers have room too. Unlike a cast, they show whether the
+/// origin is slow or this node, which then leaves the fetch to another.
+constexpr double link_share_min = 0.25;
 /// A cell is withheld for one to two times this.
 constexpr Duration review_period = std::chrono::milliseconds(100);
 /// A listener states its need after each loss. With the messages, a repair takes so many cells'
@@ -31,7 +34,8 @@ bool CastSender::is_worthwhile(TimePoint now) const {
 void CastSender::advance(TimePoint now) {
   if (!cast_ && !demand_.fetching().empty() && is_worthwhile(now)) {
     const bool is_young = now - blob_.began() < young_blob_time;
-    cast_ = Cast{.past = is_young ? CellSet() : publisher_.own(), .listened_at = now};
+    cast_ =
+        Cast{.past = is_young ? CellSet() : publisher_.own(), .listened_at = now, .flowed_at = now};
     publisher_.withhold();
   }
   if (!cast_) return;
@@ -49,7 +53,10 @@ bool CastSender::review(TimePoint now, Cast& cast) {
   publisher_.release(std::exchange(cast.releasing, cast.past), generation_max);
   const std::size_t listeners = peer_cells_.listener_count();
   if (!cast.has_sent || listeners >= listeners_min) cast.listened_at = now;
-  if (now - cast.listened_at >= listener_patience) group_.rest(now);
+  const auto rate = static_cast<double>(candidates_.board().own().rate);
+  const double flow = static_cast<double>(sent * cell_bytes) / to_seconds(review_period);
+  if (!cast.has_sent || flow >= link_share_min * rate) cast.flowed_at = now;
+  if (now - std::min(cast.listened_at, cast.flowed_at) >= patience) group_.rest(now);
   // The cast fills the listeners' links, so it must leave room for what they have lost.
   const std::uint64_t all = peer_cells_.listener_statements();
   const auto losses = static_cast<double>(all - std::exchange(cast.statements, all));

@@ -46,6 +46,7 @@ class CastSender {
     CellSet releasing{};  ///< `past` as of the last review
     TimePoint review_at{};
     TimePoint listened_at{};       ///< when enough peers last listened, or nothing had been sent
+    TimePoint flowed_at{};         ///< the same for when it last used enough of the link
     std::uint64_t statements = 0;  ///< PeerCells::listener_statements() at the last review
     Duration owed{};               ///< a pause that begins when the queue is empty
     std::optional<TimePoint> pauses_until{};

@@ -71,9 +71,12 @@ void Demand::mark_overdue(TimePoint now, Duration patience, const CellSet& at_pe
   overdue_ = (overdue_ | overdue) & need_;
 }
 
+// A sender that still thought these cells urgent would spend its uplink on this node.
 void Demand::secure(CellRun run) {
+  const bool was_urgent = need_.overlaps(run) && failed_.overlaps(run);
   secured_.add(run);
   need_.remove(run);
+  has_news_ = has_news_ || (was_urgent && !need_.first_in(failed_));
 }
 
 void Demand::lose(CellRun run) {

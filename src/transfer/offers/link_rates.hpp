@@ -36,7 +36,7 @@ namespace waggle::transfer {
   constexpr double pieces_per_blob = 2048;
   constexpr double piece_seconds_min = 0.0006;
   constexpr double piece_seconds_max = 0.004;
-  constexpr double slow_rate = 2e6;
+  constexpr double slow_rate = 4e6;
   const double bytes =
       std::clamp(static_cast<double>(layout.size()) / pieces_per_blob,
                  rate_of(node) * piece_seconds_min, rate_of(node) * piece_seconds_max);

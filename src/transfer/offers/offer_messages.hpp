@@ -35,7 +35,9 @@ struct NeedMessage {
 
 struct OfferedPiece {
   CellRun cells;
-  Generation generation = generation_max;  ///< that its taker gets
+  /// That its taker gets. Between zones, 1 marks a piece that the taker's zone should get from the
+  /// sender's, and the taker counts from 0 again.
+  Generation generation = generation_max;
   bool operator==(const OfferedPiece&) const = default;
 };
 

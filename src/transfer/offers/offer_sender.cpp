@@ -4,7 +4,6 @@
 
 #include "base/assert.hpp"
 #include "base/timer_table.hpp"
-#include "transfer/claims/short_name.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/offers/link_rates.hpp"
 
@@ -90,6 +89,8 @@ std::uint32_t OfferSender::piece_cells(const BlobLayout& layout) const {
 
 void OfferSender::describe(SessionId session, TakerLink& link) const {
   const Session& entry = *out_.sessions().find(session);
+  link.zone = node_.view().zone(entry.peer);
+  link.own_zone = node_.view().zone(node_.id());
   link.is_far = node_.is_far(entry.peer);
   link.is_slower = is_slower(board_.of(entry.peer), board_.own());
   link.is_faster = is_slower(board_.own(), board_.of(entry.peer));
@@ -110,11 +111,6 @@ void OfferSender::handle(TimePoint, SessionId session, const NeedMessage& messag
   const auto [entry, is_new] = links_.try_emplace(session);
   TakerLink& link = entry->second;
   if (is_new) describe(session, link);
-  // Nothing is taken from an accused node, so it passes on as little as a slow one.
-  for (auto other = links_.begin(); message.accused != 0 && other != links_.end(); ++other) {
-    if (short_name(out_.sessions().find(other->first)->peer) == message.accused)
-      other->second.is_slower = true;
-  }
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);
   blob->is_used = true;
   edit(message.tag)
@@ -181,6 +177,7 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
   frame.link_time = link_time(board_.own(), piece.size());
   const bool is_doubted = blob->supply.wants_verified(taken.session, piece);
   if (blob->store != nullptr && !blob->store->prepare(frame, piece, is_doubted)) return false;
+  ++links_.at(taken.session).unsent;
   window_.queued(now, taken.session, frame.length, frame.link_time);
   out_.send_piece(now, std::move(frame));
   return true;
@@ -189,7 +186,11 @@ bool OfferSender::send(TimePoint now, const Taken& taken) {
 bool OfferSender::piece_sent(TimePoint now, SessionId session) {
   const auto piece = window_.sent(now, session);
   if (!piece) return false;
-  watch_.piece_left(now, *piece, !links_.at(session).is_slower);
+  TakerLink& link = links_.at(session);
+  const bool was_held = link.is_held();
+  --link.unsent;
+  if (was_held && !link.is_held()) wake_all();
+  watch_.piece_left(now, *piece, !link.is_slower);
   return true;
 }
 

@@ -56,13 +56,17 @@ void PieceBlame::chunk_failed(ChunkIndex chunk, std::span<const ChunkHash> block
 // Among doubted nodes only verified chunks move, so the source would have to supply each of them.
 std::set<NodeId> PieceBlame::acquit_senders(ChunkIndex chunk) {
   std::set<NodeId> acquitted;
-  const std::vector<Piece>* pieces = doubted_.empty() ? nullptr : find_in(senders_, chunk);
+  const std::vector<Piece>* pieces =
+      doubted_.empty() && accused_.empty() ? nullptr : find_in(senders_, chunk);
   if (pieces == nullptr) return acquitted;
   CellSet sent;
   for (const Piece& piece : *pieces) sent.add(piece.cells);
   if (!sent.contains(cells_of(blob_.layout(), chunk))) return acquitted;
   for (const Piece& piece : *pieces) {
-    if (piece.cells.empty() || doubted_.erase(piece.sender) == 0) continue;
+    if (piece.cells.empty() || !is_doubted(piece.sender)) continue;
+    if (const ShortName name = short_name(piece.sender); std::erase(accused_, name) > 0)
+      cleared_.insert(name);
+    doubted_.erase(piece.sender);
     suspicion_.erase(piece.sender);
     acquitted.insert(piece.sender);
   }
@@ -70,7 +74,8 @@ std::set<NodeId> PieceBlame::acquit_senders(ChunkIndex chunk) {
 }
 
 void PieceBlame::accuse(ShortName name) {
-  if (name != 0 && accused_.size() < accused_max && std::ranges::count(accused_, name) == 0)
+  if (name != 0 && accused_.size() < accused_max && std::ranges::count(accused_, name) == 0 &&
+      !cleared_.contains(name))
     accused_.push_back(name);
 }
 

@@ -58,9 +58,10 @@ class PieceBlame {
   [[nodiscard]] bool is_accused(const NodeId& node) const {
     return std::ranges::count(accused_, short_name(node)) > 0;
   }
-  /// Doubts the node for the rest of the download. Hearsay is enough, because a doubt costs an
-  /// honest node little. Without it, each of a liar's peers would let it spoil a chunk for all.
+  /// Without hearsay, each of a liar's peers would let it spoil a chunk for all. An accusation may
+  /// be false, so it ends for good with the first piece from that node that proves right.
   void accuse(ShortName name);
+  [[nodiscard]] bool has_accused() const { return !accused_.empty() || !cleared_.empty(); }
   /// The latest name, or 0.
   [[nodiscard]] ShortName accused() const { return accused_.empty() ? 0 : accused_.back(); }
 
@@ -103,6 +104,7 @@ class PieceBlame {
   std::map<ChunkIndex, Claims> claims_;
   std::vector<Case> cases_;
   std::vector<ShortName> accused_;
+  std::set<ShortName> cleared_;  ///< were accused
   std::map<NodeId, TimePoint> doubted_;
 };
 

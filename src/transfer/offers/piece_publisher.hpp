@@ -32,6 +32,9 @@ class PiecePublisher final : public PieceStore {
   void piece_arrived(OfferedPiece piece, bool is_from_faster);
   void chunk_stored(ChunkIndex chunk, bool is_fetched);
   void blob_proven();
+  void set_accused(SessionId session, bool is_accused) {
+    sender_.edit(blob_.tag()).set_accused(session, is_accused);
+  }
   void withdraw(ChunkIndex chunk);
 
   // For a multicast.

@@ -14,6 +14,8 @@ namespace {
 constexpr Duration late_piece_time = std::chrono::seconds(10);
 /// A piece may wait behind so many others before it is late.
 constexpr int timeout_pieces = 12;
+/// The delays of near pieces say nothing about a zone's uplink, and a second copy would share it.
+constexpr Duration far_timeout_min = std::chrono::seconds(1);
 /// While a reader's next piece is further than this from the rarest one, every fourth take is for
 /// it.
 constexpr std::uint32_t lag_pieces_max = 64;
@@ -90,11 +92,14 @@ CellSet PieceReceiver::with_place(const CellSet& cells) const {
   return cells & places;
 }
 
-bool PieceReceiver::make_room(TimePoint now, CellRun piece) {
+bool PieceReceiver::make_room(TimePoint now, OfferedPiece offered, bool is_far) {
+  const CellRun piece = offered.cells;
   const bool is_awaited =
       readers_.is_awaited() && piece.first < awaited_end(demand_.need(), announcer_.piece_cells());
   using enum TakeWindow::Part;
-  TakeWindow::Part part = is_awaited ? awaited : later;
+  TakeWindow::Part part = is_awaited && !is_far ? awaited : later;
+  // The time that the source of a first copy is idle is lost for all nodes.
+  if (offered.generation <= 1 && readers_.is_awaited()) part = first;
   // With less, a node that fetches a part of the blob falls behind the others for good.
   if (!demand_.fetching().empty()) part = later;
   if (window_.is_reserved(now)) part = spare;
@@ -135,7 +140,7 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
         cells & CellSet({piece.cells.first / block_cells * block_cells, cells_max});
     piece.cells = piece_at(block, *block.first_from(), block_cells);
   }
-  answer.is_full = !make_room(now, piece.cells);
+  answer.is_full = !make_room(now, piece, candidates_.is_far(node));
   if (answer.is_full) return out_.send(session, std::move(answer));
   answer.piece = piece.cells;
   answer.load = window_.load(link_time(candidates_.board().own(), announcer_.piece_cells()));
@@ -146,14 +151,16 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   const StatusBoard& board = candidates_.board();
   const Duration length = link_time(board.own(), piece.cells.size());
   const Duration on_both_links = std::max(length, link_time(board.of(node), piece.cells.size()));
+  const Duration timeout = window_.timeout() + timeout_pieces * on_both_links;
   demand_.secure(piece.cells);
-  takes_.push_back({.session = session,
-                    .node = node,
-                    .piece = piece,
-                    .is_verified = peer->all || message.verified.contains(piece.cells),
-                    .sent = now,
-                    .deadline = now + window_.timeout() + timeout_pieces * on_both_links,
-                    .room = window_.take(length)});
+  takes_.push_back(
+      {.session = session,
+       .node = node,
+       .piece = piece,
+       .is_verified = peer->all || message.verified.contains(piece.cells),
+       .sent = now,
+       .deadline = now + (candidates_.is_far(node) ? std::max(timeout, far_timeout_min) : timeout),
+       .room = window_.take(length)});
 }
 
 std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId session,
@@ -177,7 +184,9 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
                   take.is_late);
   bool owes_more = false;
   for (Take& other : takes_) {
-    if (other.session != session) continue;
+    // A later take may wait behind this one in a shared queue, as at a zone's uplink.
+    const bool is_behind = !other.is_late && other.sent >= take.sent;
+    if (other.session != session && !is_behind) continue;
     owes_more = owes_more || other.is_late;
     other.deadline =
         std::max(other.deadline, now + (other.is_late ? late_piece_time : window_.timeout()));

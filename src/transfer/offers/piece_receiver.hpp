@@ -61,7 +61,7 @@ class PieceReceiver {
                                     std::uint32_t piece_cells);
   /// Those of the cells for which there is memory and bandwidth to spare.
   [[nodiscard]] CellSet with_place(const CellSet& cells) const;
-  [[nodiscard]] bool make_room(TimePoint now, CellRun piece);
+  [[nodiscard]] bool make_room(TimePoint now, OfferedPiece offered, bool is_far);
   /// Returns false if the chunk has no buffer and gets none.
   [[nodiscard]] bool begin(TimePoint now, ChunkIndex chunk);
   /// Removes the takes that match. The cells of those that were not late are needed again.

@@ -12,10 +12,20 @@ namespace {
 
 /// In generations. A slower taker passes little on, so its copy is worth less.
 constexpr unsigned slow_taker_penalty = 2;
+/// An export goes after the second copy within the zone, whose taker can then export too.
+constexpr unsigned export_penalty = 2;
 /// The same for a cell that another zone has already, and can pass on.
 constexpr unsigned exported_penalty = 3;
-/// Zones that want the same cells are offered random ones among so many, and then exchange them.
+/// Zones that want the same cells get different ones among so many, and then exchange them.
 constexpr std::uint64_t export_spread_pieces = 128;
+/// So many pieces in a row belong to one zone's share.
+constexpr Cell share_pieces = 4;
+/// An offer to another zone begins at random among so many pieces of that zone's share.
+constexpr std::uint64_t export_start_pieces = 16;
+/// Neighbours can send a cell of a later generation, but only this node can send a first copy. So
+/// it offers an overdue taker such a common cell only once for so many first copies.
+constexpr Generation rare_generation_max = 2;
+constexpr std::size_t first_copies_per_common = 16;
 /// The best of so many takers is nearly as good as the best of all.
 constexpr std::size_t compared_takers = 8;
 
@@ -109,6 +119,10 @@ void Supply::set_need(SessionId session, CellSet need) {
   for (const Taker& each : takers_) needed_ = needed_ | each.need;
 }
 
+void Supply::set_accused(SessionId session, bool is_accused) {
+  if (Taker* taker = find_taker(takers_, session)) taker->is_accused = is_accused;
+}
+
 void Supply::remove_taker(SessionId session) {
   set_need(session, {});
   std::erase_if(takers_, [&](const Taker& taker) { return taker.session == session; });
@@ -132,7 +146,11 @@ CellSet Supply::allowed(const Taker& taker, const CellSet& reserved) const {
   if (taker.link->is_faster) barred = barred | from_faster_;
   barred = barred - taker.overdue;
   if (taker.has_verified_only) barred = barred | (taker.verified_only - verified_);
-  return taker.need - barred;
+  const CellSet need = taker.need - barred;
+  const bool spares_uplink = taker.has_overdue && !taker.link->is_far &&
+                             first_copies_ < first_copies_per_common &&
+                             need.first_in(at_most_.front());
+  return spares_uplink ? need & at_most_.at(rare_generation_max) : need;
 }
 
 unsigned Supply::near_step(const CellSet& need, Cell end) const {
@@ -147,7 +165,7 @@ unsigned Supply::near_step(const CellSet& need, Cell end) const {
 unsigned Supply::far_step(const CellSet& need, Cell end) const {
   const CellSet unexported = need - exported_;
   if (has_any(unexported, at_most_.front(), end)) return first_copy;
-  return first_copy + (has_any(unexported, cells(), end) ? 1 : exported_penalty);
+  return first_copy + (has_any(unexported, cells(), end) ? export_penalty : exported_penalty);
 }
 
 std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& need) const {
@@ -172,6 +190,7 @@ std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& n
   if (passes_on && rank.step <= first_copy && !has_any(need, at_most_.front(), taker.awaited_end))
     rank = {Urgency::awaited, first_copy, 1};
   if (link.is_slower) rank.step += slow_taker_penalty;
+  if (taker.is_accused) rank.step = std::max(rank.step, first_copy + 1);
   if (rank.step > first_copy) rank.load = link.load;
   if (taker.is_prefetch) rank.urgency = Urgency::prefetch;
   return rank;
@@ -199,7 +218,8 @@ std::optional<Supply::Choice> Supply::choose(TimePoint now, TimePoint& ready_at)
       ready_at = std::min(ready_at, taker.link->full_until);
       continue;
     }
-    if (taker.link->is_far || taker.link->is_faster || taker.has_verified_only) {
+    if (taker.link->is_far || taker.link->is_faster || taker.has_verified_only ||
+        (taker.has_overdue && has_first_copy)) {
       if (!for_zone) for_zone = reserved();
       rank = rank_of(taker, allowed(taker, *for_zone));
     }
@@ -209,7 +229,32 @@ std::optional<Supply::Choice> Supply::choose(TimePoint now, TimePoint& ready_at)
   return best;
 }
 
-// A zone's nodes do not know what the others export. In order, they would all send the same cell.
+// A zone's nodes do not know what the others export. So all nodes put the zones in the same ring,
+// which differs from cell to cell, and each zone sends the cell to the next one.
+CellSet Supply::share_of(const Taker& taker, const CellSet& cells) const {
+  boost::container::small_vector<std::uint64_t, 8> rivals;
+  for (const Taker& other : takers_) {
+    const TakerLink& link = *other.link;
+    if (link.is_far && !link.is_slower && link.zone != taker.link->zone && !other.need.empty())
+      rivals.push_back(link.zone);
+  }
+  if (rivals.empty()) return cells;
+  const Cell step = share_pieces * taker.piece_cells;
+  const Cell end = std::min<Cell>(cells_max, cells.after(export_spread_pieces * taker.piece_cells));
+  CellSet share;
+  for (Cell at = *cells.first_from() / step; at < end / step;) {
+    const auto order = [&](std::uint64_t zone) {
+      return mix_seed(mix_seed(zone) + at) - mix_seed(mix_seed(taker.link->own_zone) + at);
+    };
+    if (std::ranges::all_of(rivals,
+                            [&](auto zone) { return order(taker.link->zone) < order(zone); }))
+      share.add({at * step, (at + 1) * step});
+    at = cells.first_from((at + 1) * step).value_or(cells_max) / step;
+  }
+  return share & cells;
+}
+
+// In order, a zone's nodes would all offer the same cell.
 Cell Supply::export_start(const Taker& taker, const CellSet& cells) const {
   const Cell first = *cells.first_from();
   const bool is_contested = std::ranges::any_of(takers_, [&](const Taker& other) {
@@ -217,7 +262,8 @@ Cell Supply::export_start(const Taker& taker, const CellSet& cells) const {
            other.need.contains(first);
   });
   if (!is_contested) return first;
-  const std::uint64_t count = std::min(cells.count(), export_spread_pieces * taker.piece_cells);
+  const std::uint64_t count =
+      std::min<std::uint64_t>(cells.count(), export_start_pieces * taker.piece_cells);
   const std::uint64_t draw = mix_seed(mix_seed(to_value(taker.session)) + taker.need_count);
   return cells.after(draw % count) / taker.piece_cells * taker.piece_cells;
 }
@@ -234,10 +280,13 @@ std::vector<OfferedPiece> Supply::rarest_of(const Taker& taker, CellSet cells) c
   };
   if (taker.link->is_far) {
     const CellSet unexported = cells - exported_;
-    const CellSet best = unexported.empty() ? cells : unexported;
-    list(best & CellSet({export_start(taker, best), cells_max}), 0);
-    list(unexported, 0);
-    list(at_most_.back(), 0);
+    const CellSet share = unexported.empty() ? CellSet() : share_of(taker, unexported);
+    const CellSet& others = unexported.empty() ? cells : unexported;
+    const CellSet& best = share.empty() ? others : share;
+    list(best & CellSet({export_start(taker, best), cells_max}), share.empty() ? 2 : 1);
+    list(share, 1);
+    list(unexported, 2);
+    list(at_most_.back(), 2);
     return rarest;
   }
   // A taker that lags gets what other zones wait for first, so that it can export it.
@@ -257,7 +306,7 @@ Supply::Offer Supply::offer(const Choice& choice) {
   Taker& taker = takers_.at(choice.taker);
   turn_ = choice.taker + 1;
   Offer offer{.session = taker.session, .copy = taker.link->is_far ? Copy::far : Copy::near};
-  if (taker.link->is_slower) offer.copy = Copy::slow;
+  if (taker.link->is_slower || taker.is_accused) offer.copy = Copy::slow;
   offer.message.cells = allowed(taker, taker.link->is_far ? reserved() : CellSet()) & cells();
   if (taker.has_verified_only) offer.message.verified = offer.message.cells & taker.verified_only;
   CellSet urgent = offer.message.cells;
@@ -274,6 +323,9 @@ Supply::Offer Supply::offer(const Choice& choice) {
   }
   offer.message.rarest = rarest_of(taker, std::move(urgent));
   WAGGLE_ASSERT(!offer.message.rarest.empty());
+  const Generation generation = offer.message.rarest.front().generation;
+  if (generation == 1 && !taker.link->is_far) ++first_copies_;
+  if (generation > rare_generation_max + 1) first_copies_ = 0;
   taker.need.remove(offer.message.rarest.front().cells);
   count(offer.message.rarest.front().cells, offer.copy);
   return offer;

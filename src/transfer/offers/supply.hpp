@@ -14,10 +14,14 @@ namespace waggle::transfer {
 
 /// The other end of a session, for all blobs.
 struct TakerLink {
+  static constexpr std::uint32_t unsent_max = 12;
+
+  std::uint64_t zone = 0, own_zone = 0;
   bool is_far = false;     ///< in another zone
   bool is_slower = false;  ///< than this node
   bool is_faster = false;
-  bool is_silent = false;  ///< it has let an offer time out, and has not answered all since
+  bool is_silent = false;    ///< it has let an offer time out, and has not answered all since
+  std::uint32_t unsent = 0;  ///< pieces that it has taken, and that still wait here
   std::uint32_t unanswered = 0;
   std::uint32_t piece_cells = 1;             ///< of its last offer
   unsigned full_count = 0;                   ///< times in a row that it had no room
@@ -26,8 +30,10 @@ struct TakerLink {
   TimePoint offered_at{};
   std::uint8_t load = 0;  ///< of its last answer; see TakeMessage
 
-  /// More offers would only queue up behind those that it has yet to answer.
-  [[nodiscard]] bool is_held() const { return is_silent || (full_count > 0 && unanswered > 0); }
+  /// More offers would only queue up behind those that it has yet to answer, or behind its pieces.
+  [[nodiscard]] bool is_held() const {
+    return is_silent || (full_count > 0 && unanswered > 0) || unsent >= unsent_max;
+  }
 };
 
 class Supply {
@@ -74,6 +80,8 @@ class Supply {
                  std::uint32_t piece_cells);
   /// Does nothing for an unknown session.
   void set_need(SessionId session, CellSet need);
+  /// Other nodes take little from an accused one. Does nothing for an unknown session.
+  void set_accused(SessionId session, bool is_accused);
   void remove_taker(SessionId session);
 
   /// Takers of the same rank take turns.
@@ -98,6 +106,7 @@ class Supply {
     bool is_prefetch = false;
     bool has_overdue = false, has_verified_only = false;
     CellSet need{}, overdue{}, verified_only{};
+    bool is_accused = false;
   };
 
   [[nodiscard]] Generation generation_of(Cell cell) const;
@@ -111,6 +120,9 @@ class Supply {
   /// @pre such a cell is here
   [[nodiscard]] unsigned near_step(const CellSet& need, Cell end) const;
   [[nodiscard]] unsigned far_step(const CellSet& need, Cell end) const;
+  /// Those of the first cells that this zone should send to the taker's rather than to a third one.
+  /// @pre `cells` is not empty
+  [[nodiscard]] CellSet share_of(const Taker& taker, const CellSet& cells) const;
   /// Where the pieces for a taker in another zone begin. @pre `cells` is not empty
   [[nodiscard]] Cell export_start(const Taker& taker, const CellSet& cells) const;
   /// The pieces of `cells` that the taker should get first.
@@ -125,6 +137,7 @@ class Supply {
   CellSet needed_;  ///< all that takers need, and what some needed until a moment ago
   std::size_t needs_since_sum_ = 0;
   std::size_t overdue_count_ = 0;  ///< of the takers
+  std::size_t first_copies_ = 0;   ///< offered since the last copy of a common cell
   std::size_t turn_ = 0;           ///< the taker that is looked at first
 };
 

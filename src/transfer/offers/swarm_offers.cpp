@@ -230,6 +230,10 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
     imports_.review_holders(now, peers_);
     receiver_.review_peers();
     announcer_.review_peers(now);
+    if (blame_.has_accused()) {
+      for (const auto& [node, peer] : peers_.all())
+        publisher_.set_accused(peer.session, blame_.is_accused(node));
+    }
   }
   if (receiver_.deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
   const bool has_news = demand_.update(now, is_active && !blob_.is_proven());

@@ -2,11 +2,11 @@
 // runs them in order. Design: docs/design/scheduler.md.
 #pragma once
 
+#include "transfer/multicast/cast_sender.hpp"
 #include "transfer/offers/piece_receiver.hpp"
 #include "transfer/origin/upstream_status.hpp"
 
 #include <span>
-#include "transfer/multicast/cast_sender.hpp"
 
 namespace waggle::transfer {
 

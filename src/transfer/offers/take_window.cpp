@@ -12,6 +12,9 @@ namespace {
 /// Beyond those of the shortest delay: a piece waits in its sender's queue.
 constexpr int window_pieces = 12;
 constexpr int delay_pieces_max = 32;
+/// While pieces take longer than this, the window shrinks to what arrives in that time.
+constexpr Duration queue_max = std::chrono::milliseconds(250);
+constexpr int window_pieces_min = 3;
 /// The time constant of busy_share().
 constexpr double busy_seconds = 0.25;
 constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
@@ -19,7 +22,11 @@ constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 }  // namespace
 
 std::uint64_t TakeWindow::size(Duration length) const {
-  const Duration size = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
+  Duration size = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
+  // On a path that is far narrower than the link, the window would be a queue of seconds.
+  if (const Duration queue = std::max(queue_max, 3 * size); mean_ > queue)
+    size =
+        std::clamp(from_seconds(busy_share_ * to_seconds(queue)), window_pieces_min * length, size);
   return std::max<std::uint64_t>(1, size.count());
 }
 

@@ -13,7 +13,7 @@ namespace waggle::transfer {
 class TakeWindow {
  public:
   /// How much of the window a piece may use, in twelfths.
-  enum class Part : std::uint8_t { spare = 4, later = 9, awaited = 12, overdue = 15 };
+  enum class Part : std::uint8_t { spare = 4, later = 9, awaited = 12, first = 15, overdue = 18 };
 
   [[nodiscard]] bool has_room(Duration length, Part part) const;
   /// See TakeMessage::load.

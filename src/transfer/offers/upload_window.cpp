@@ -7,19 +7,21 @@
 namespace waggle::transfer {
 namespace {
 
-/// Beyond those of a round trip. Answers come in bursts, so a sender must be able to hold as many
-/// pieces as a taker has open. With half of that, equal nodes use only 93 % of their links.
-constexpr int queued_pieces = 5;
+/// Beyond those of a round trip. Answers come in bursts, so a sender must be able to hold about as
+/// many pieces as a taker has open. With half of that, a rollout takes an eighth longer.
+constexpr int queued_pieces = 11;
 constexpr int queued_pieces_max = 12;
 /// So much of a round trip may be spent in queues. More would be this node's own queue, beyond the
 /// driver's sight, which a wider window would only lengthen.
-constexpr int trip_pieces_max = 12;
+constexpr int trip_pieces_max = 24;
 /// The pace of offers, and for how many pieces' time an unused part of it is saved.
 constexpr int offers_per_piece = 2;
 constexpr int burst_pieces = 3;
 /// Declined offers widen the window, at most to twice its size.
 constexpr double taken_share_min = 0.5;
 constexpr Duration offer_timeout_min = std::chrono::milliseconds(30);
+/// The round trip is a mean over all takers, and a busy one's answer waits behind its own pieces.
+constexpr int timeout_trips = 8;
 constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -31,7 +33,9 @@ bool UploadWindow::has_room(Duration length) const {
          open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
 }
 
-Duration UploadWindow::answer_timeout() const { return offer_timeout_min + 3 * round_trip_; }
+Duration UploadWindow::answer_timeout() const {
+  return offer_timeout_min + timeout_trips * round_trip_;
+}
 
 std::optional<TimePoint> UploadWindow::deadline() const {
   if (waiting_ == Duration()) return std::nullopt;

@@ -63,7 +63,9 @@ void ZoneImports::acquire(TimePoint now, Scope scope, const CellSet& cells, Cell
     is_waiting_ = is_waiting_ || granted != run;
     if (!granted) return;
     leases_.keep(now, blob, *granted);
-    held.add(cells_of(blob_.layout(), granted->first, granted->end));
+    const CellRun leased = cells_of(blob_.layout(), granted->first, granted->end);
+    held.add(leased);
+    terms_.push_back({now + Leases::kept_for, scope, leased});
   });
 }
 
@@ -116,6 +118,8 @@ void ZoneImports::lease_overdue(TimePoint now) {
 bool ZoneImports::update(TimePoint now) {
   is_waiting_ = false;
   if (!candidates_.has_zones() && !has_old_peers_) return false;
+  for (; !terms_.empty() && terms_.front().end <= now; terms_.pop_front())
+    (terms_.front().scope == Scope::regular ? regular_ : overdue_).remove(terms_.front().cells);
   lease_next(now);
   if (!overdue_.empty() || !demand_.overdue().empty()) lease_overdue(now);
   const CellSet before = std::exchange(leased_, regular_ | overdue_);

@@ -7,6 +7,8 @@
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/permits/leases.hpp"
 
+#include <deque>
+
 namespace waggle::transfer {
 
 class ZoneImports {
@@ -25,7 +27,10 @@ class ZoneImports {
   bool update(TimePoint now);
   /// Due after the holders have changed.
   void review_holders(TimePoint now, const PeerSet& peers);
-  void reset() { regular_ = overdue_ = leased_ = fetched_ = {}; }
+  void reset() {
+    regular_ = overdue_ = leased_ = fetched_ = {};
+    terms_.clear();
+  }
 
   [[nodiscard]] const CellSet& leased() const { return leased_; }
   /// True if a lease is asked for or denied, so that update() is due after a lease message.
@@ -34,6 +39,12 @@ class ZoneImports {
  private:
   /// A chunk that is overdue may have a second importer in the zone.
   enum class Scope : std::uint8_t { regular, overdue };
+  /// After its end another node may get the lease, so this one has to ask again.
+  struct Term {
+    TimePoint end{};
+    Scope scope{};
+    CellRun cells;
+  };
 
   [[nodiscard]] Leases::Blob leased_blob(Scope scope) const;
   /// Both work on whole chunks, and keep `held` up to date.
@@ -54,6 +65,7 @@ class ZoneImports {
   CellSet regular_, overdue_;  ///< by scope
   CellSet leased_;             ///< in either
   CellSet fetched_;  ///< from the origin; they are leased so that nobody imports them again
+  std::deque<Term> terms_;
   bool has_near_holder_ = false, has_far_holder_ = false, has_old_peers_ = false;
   bool is_waiting_ = false;
 };

@@ -29,7 +29,8 @@ bool suits_comparison(const BlobState& blob, ExtentIndex extent, std::uint32_t f
 ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
-                             const ChunkSources& sources, OriginRequests& requests)
+                             const ChunkSources& sources, OriginRequests& requests,
+                             const LinkKeeper& link)
     : node_(node),
       blob_(blob),
       work_(work),
@@ -38,7 +39,8 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       upstream_(upstream),
       held_(held),
       sources_(sources),
-      requests_(requests) {}
+      requests_(requests),
+      link_(link) {}
 
 void ExtentFetcher::granted(TimePoint now, ExtentIndex extent) {
   work_.claims_changed();
@@ -251,6 +253,8 @@ bool ExtentFetcher::prefers_parts_in_order(TimePoint now) const {
 
 bool ExtentFetcher::invites_comparison(TimePoint now) const {
   const OriginWindow& window = requests_.window();
+  // On a full link the path to the origin is not the limit, and a slow node yields by itself.
+  if (link_.is_link_full(now)) return false;
   // For a shorter blob, a change of fetcher would bring too large a share of it twice.
   return blob_.layout().extent_count() > 2 && window.limit().is_link_bound() &&
          !window.has_refused(now) && may_cut_lead();

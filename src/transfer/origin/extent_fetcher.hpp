@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/links/link_keeper.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
@@ -24,7 +25,8 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const ChunkSources& sources, OriginRequests& requests);
+                HeldClaims& held, const ChunkSources& sources, OriginRequests& requests,
+                const LinkKeeper& link);
 
   void granted(TimePoint now, ExtentIndex extent);
   /// A fetch that has delivered bytes finishes its current chunk.
@@ -108,6 +110,7 @@ class ExtentFetcher {
   HeldClaims& held_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
+  const LinkKeeper& link_;
 
   std::uint64_t shed_bytes_ = 0;
   std::size_t requests_max_ = SIZE_MAX;

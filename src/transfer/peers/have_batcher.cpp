@@ -9,7 +9,8 @@
 namespace waggle::transfer {
 namespace {
 
-/// A chunk stays withheld while the uplink is busy, but not for ever: it may be a node's only source.
+/// A chunk stays withheld while the uplink is busy, but not for ever: it may be a node's only
+/// source.
 constexpr unsigned withheld_rounds_max = 5;
 
 }  // namespace

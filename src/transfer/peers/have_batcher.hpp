@@ -21,14 +21,14 @@ class HaveBatcher {
       : blob_(blob), peers_(peers), out_(out), prng_(prng), tuning_(tuning) {}
 
   /// When flush() is due.
-  [[nodiscard]] std::optional<TimePoint> deadline() const ;
+  [[nodiscard]] std::optional<TimePoint> deadline() const;
   /// @param is_fetched  if all peers requested such a chunk at once, none would get it soon enough
   ///   to pass it on. So most hear of it late.
   void queue(TimePoint now, ChunkIndex chunk, bool is_fetched);
   void flush(TimePoint now);
   /// Sends the full STATE to all peers in place of the pending HAVEs.
   void send_state();
-  void reset() ;
+  void reset();
 
  private:
   struct Withheld {

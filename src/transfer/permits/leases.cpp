@@ -51,7 +51,8 @@ std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRu
 Leases::Held& Leases::note_held(TimePoint now, const Blob& blob, ChunkRun run) {
   std::vector<Held>& runs = held_[blob.tag];
   std::erase_if(runs, [&](const Held& held) {
-    return held.run.end == run.end || now - held.renewed >= LeaseTable::lease_time;
+    return (held.run.end == run.end && held.blob.scope == blob.scope) ||
+           now - held.renewed >= LeaseTable::lease_time;
   });
   if (runs.size() == held_runs_max) runs.erase(runs.begin());
   return runs.emplace_back(Held{blob, run, now, now});

@@ -25,6 +25,7 @@ namespace waggle::transfer {
 class Leases {
  public:
   static constexpr Duration renew_period = LeaseTable::lease_time / 3;
+  static constexpr Duration kept_for = std::chrono::seconds(8);  ///< see keep()
 
   using RegistrarOf = std::function<NodeId(const Digest&)>;
   using Send = std::function<void(const NodeId& to, Bytes payload)>;
@@ -80,7 +81,6 @@ class Leases {
     ChunkRun run;
     TimePoint renewed, kept_until;
   };
-  static constexpr Duration kept_for = std::chrono::seconds(8);
   static constexpr std::size_t held_runs_max = 64;  ///< of one blob; older ones just expire
 
   Held& note_held(TimePoint now, const Blob& blob, ChunkRun run);

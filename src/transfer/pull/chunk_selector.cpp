@@ -96,7 +96,8 @@ std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const Swar
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const SwarmPeer& peer) const {
-  const bool has_capacity = peer.all && peers_.availability().complete() >= 2 && !are_holders_scarce();
+  const bool has_capacity =
+      peer.all && peers_.availability().complete() >= 2 && !are_holders_scarce();
   if (!has_capacity || (!peer.rate.rate() && !readers_.are_sparse())) return std::nullopt;
   // While several holders deliver slices, a chunk is late because they share this node's link.
   if (readers_.are_slicing() && assembler_.downloads().active_of(peer.session) > 0)

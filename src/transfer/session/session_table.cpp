@@ -51,9 +51,10 @@ bool SessionTable::take_request(TimePoint now, Session& session, bool continues_
       if (waited >= tuning_.upload_late_after) ++late;
     }
     const bool is_late = served >= tuning_.uploads_max && late >= tuning_.late_uploads_min;
-    const bool will_be_late = link_rate_ > 0 && served >= tuning_.late_uploads_min &&
-                              static_cast<double>(blocks * limits::block_bytes) >=
-                                  static_cast<double>(link_rate_) * to_seconds(tuning_.upload_late_after);
+    const bool will_be_late =
+        link_rate_ > 0 && served >= tuning_.late_uploads_min &&
+        static_cast<double>(blocks * limits::block_bytes) >=
+            static_cast<double>(link_rate_) * to_seconds(tuning_.upload_late_after);
     if (!continues_chunk && (is_late || will_be_late)) return false;
     session.blocks_moved = now;
   }

@@ -43,7 +43,7 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, PieceLayer
                state.assembler, state.arriving, context.origins.window(state.blob.server()),
                context.claims, context.leases, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
-              state.held, pieces.sources, requests),
+              state.held, pieces.sources, requests, context.link),
       bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,
              pieces.sources, requests, context.out, context.node.tuning().bypass),
       slow_holders(state.blob, state.readers, state.candidates, state.upstream, pieces.sources,
