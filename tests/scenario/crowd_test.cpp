@@ -69,6 +69,22 @@ TEST_SUITE("scenario/crowd") {
     CHECK(world.origin_bytes() <= blob.size * 102 / 100);
   }
 
+  TEST_CASE("nodes with and without offers share one download") {
+    sim::SwarmWorldConfig config = crowd(8);
+    config.old_nodes = {1, 3, 5, 7};
+    for (const std::uint64_t seed : {1, 2, 3}) {
+      CAPTURE(seed);
+      config.seed = seed;
+      sim::SwarmWorld world(config);
+      const sim::Blob blob = sim::make_blob("layer", 32 * MiB);
+      for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
+      REQUIRE(world.run_until_done(60s));
+      world.check_invariants();
+      for (sim::NodeIndex i = 0; i < world.size(); ++i) CHECK(world.reads(i).front().is_intact);
+      CHECK(world.origin_bytes() <= blob.size * 11 / 10);
+    }
+  }
+
   TEST_CASE("twenty layers at once need few more sessions than one") {
     sim::SwarmWorld world(crowd(200));
     for (int layer = 0; layer < 20; ++layer) {

@@ -71,7 +71,7 @@ TEST_SUITE("scenario/group") {
       config.deaf = deaf;
       sim::SwarmWorld world(config);
       const sim::Blob blob = sim::make_blob("deaf", blob_bytes);
-      CHECK(pull_by_all(world, blob) < 1.7);
+      CHECK(pull_by_all(world, blob) < 1.3);
       CHECK(world.origin_bytes() < blob.size * 130 / 100);
     }
   }

@@ -321,6 +321,15 @@ TEST_SUITE("scenario/uneven") {
     }
   }
 
+  TEST_CASE("a fetcher whose link is full is not compared with another node") {
+    UnevenJob job(7, 1, 0);
+    job.run();
+    CHECK(std::ranges::count_if(job.result.nodes, [](const sim::JobNodeResult& node) {
+            return node.traffic.from_origin > 0;
+          }) == 1);
+    CHECK(job.slowest <= 1.05);
+  }
+
   TEST_CASE("a lone fetcher does not pause between two extents") {
     UnevenJob job(1, 1, 0);
     job.run();

@@ -22,6 +22,11 @@ constexpr double repair_cells = 3;
 /// The fetcher learns of the other wanters after its first bytes, and then casts those too.
 constexpr Duration young_blob_time = std::chrono::seconds(1);
 
+/// Cells that nobody has heard are still first copies.
+Generation generation_of_cast(const PeerCells& peers) {
+  return peers.listener_count() > 0 ? generation_max : 0;
+}
+
 }  // namespace
 
 // Older releases would drop the announcements, and readers of slices want different cells.
@@ -42,7 +47,7 @@ void CastSender::advance(TimePoint now) {
   if ((now < cast_->review_at || review(now, *cast_)) && is_worthwhile(now))
     return send_cells(now, *cast_);
   if (cast_->has_sent) announce({});
-  publisher_.release(cast_->past, generation_max);
+  publisher_.release(cast_->past, generation_of_cast(peer_cells_));
   publisher_.stop_withholding();
   cast_.reset();
 }
@@ -50,7 +55,7 @@ void CastSender::advance(TimePoint now) {
 bool CastSender::review(TimePoint now, Cast& cast) {
   cast.review_at = now + review_period;
   const std::uint64_t sent = (cast.past - cast.releasing).count();
-  publisher_.release(std::exchange(cast.releasing, cast.past), generation_max);
+  publisher_.release(std::exchange(cast.releasing, cast.past), generation_of_cast(peer_cells_));
   const std::size_t listeners = peer_cells_.listener_count();
   if (!cast.has_sent || listeners >= listeners_min) cast.listened_at = now;
   const auto rate = static_cast<double>(candidates_.board().own().rate);

@@ -1,6 +1,7 @@
 // The unions only grow between two calls of refresh(), so a statement costs a few set operations.
 #include "transfer/offers/peer_cells.hpp"
 
+#include "transfer/claims/short_name.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/offers/link_rates.hpp"
 
@@ -33,13 +34,18 @@ void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& messag
   const CellSet wanted = message.can_fetch && !message.is_prefetch ? message.wanted : CellSet();
   const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node)) &&
                           refused_.size() < refusals_max;
+  const bool accuses = message.accused == short_name(node_.id());
   const bool has_shrunk = (is_refused && refused_.insert(node).second) ||
+                          accuses != entry.accuses ||
                           !(entry.expected - message.expected).empty() ||
                           !(entry.importing - message.importing - message.expected).empty() ||
                           !(entry.wanted - wanted - message.expected).empty();
-  entry = {message.expected, message.importing, wanted,
+  entry = {message.expected,
+           message.importing,
+           wanted,
            message.is_partial ? cells_max : awaited_end(wanted, message.piece_cells),
-           message.is_listening};
+           message.is_listening,
+           accuses};
   count(node, entry);
   if (has_shrunk && !refresh_at_)
     refresh_at_ = refreshed_ + refresh_pause_per_peer * static_cast<Duration::rep>(by_peer_.size());
@@ -91,6 +97,8 @@ void PeerCells::refresh() {
   std::erase_if(mute_, [&](const NodeId& node) { return peers_.find(node) == nullptr; });
   std::erase_if(heard_, [&](const auto& entry) { return peers_.find(entry.first) == nullptr; });
   refresh_at_.reset();
+  is_accused_ = 2 * count_values(by_peer_, [](const Entry& entry) { return entry.accuses; }) >
+                peers_.all().size();
   const CellSet before = std::exchange(covered_, {});
   near_ = far_ = wanted_ = ceded_ = {};
   for (const auto& [node, entry] : by_peer_) count(node, entry);
@@ -122,8 +130,9 @@ void PeerCells::count(const NodeId& node, const Entry& entry) {
   const NodeStatus& status = board_.of(node);
   wanted_ = wanted_ | entry.wanted;
   if (!is_too_slow(node)) covered_ = covered_ | entry.expected;
-  if (may_change_fetcher_ && refused_.size() < refusals_max && is_slower(board_.own(), status) &&
-      is_surely_slow(board_)) {
+  // Peers would fetch again what a node fetches that they take for a liar.
+  const bool is_fitter = is_accused_ || (is_slower(board_.own(), status) && is_surely_slow(board_));
+  if (may_change_fetcher_ && refused_.size() < refusals_max && is_fitter) {
     // A reader of a slice does not wait until a reader of the whole blob gets there.
     const bool is_patient = !readers_.are_partial() || readers_.are_in_order();
     ceded_ = ceded_ | (entry.wanted & CellSet({0, is_patient ? cells_max : entry.awaited_end}));

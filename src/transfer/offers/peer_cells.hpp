@@ -73,6 +73,7 @@ class PeerCells {
     CellSet expected{}, importing{}, wanted{};
     Cell awaited_end = cells_max;  ///< its readers get to later cells only after a long time
     bool is_listening = false;
+    bool accuses = false;  ///< this node
   };
 
   void count(const NodeId& node, const Entry& entry);
@@ -95,6 +96,7 @@ class PeerCells {
   std::optional<double> origin_rate_;
   std::uint64_t listener_statements_ = 0;
   bool may_change_fetcher_ = true;
+  bool is_accused_ = false;   ///< by most peers
   std::set<NodeId> refused_;  ///< faster peers that could not use the origin
 };
 

@@ -184,9 +184,7 @@ std::optional<BlockBuffer> PieceReceiver::on_frame(TimePoint now, SessionId sess
                   take.is_late);
   bool owes_more = false;
   for (Take& other : takes_) {
-    // A later take may wait behind this one in a shared queue, as at a zone's uplink.
-    const bool is_behind = !other.is_late && other.sent >= take.sent;
-    if (other.session != session && !is_behind) continue;
+    if (other.session != session) continue;
     owes_more = owes_more || other.is_late;
     other.deadline =
         std::max(other.deadline, now + (other.is_late ? late_piece_time : window_.timeout()));

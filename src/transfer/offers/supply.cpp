@@ -24,8 +24,8 @@ constexpr Cell share_pieces = 4;
 constexpr std::uint64_t export_start_pieces = 16;
 /// Neighbours can send a cell of a later generation, but only this node can send a first copy. So
 /// it offers an overdue taker such a common cell only once for so many first copies.
-constexpr Generation rare_generation_max = 2;
-constexpr std::size_t first_copies_per_common = 16;
+constexpr Generation rare_generation_max = 1;
+constexpr std::size_t first_copies_per_common = 24;
 /// The best of so many takers is nearly as good as the best of all.
 constexpr std::size_t compared_takers = 8;
 
@@ -58,6 +58,7 @@ void Supply::remove(CellRun run) {
   for (CellSet& cells : at_most_) cells.remove(run);
   exported_.remove(run);
   verified_.remove(run);
+  retaken_.remove(run);
   from_faster_.remove(run);
 }
 
@@ -150,7 +151,10 @@ CellSet Supply::allowed(const Taker& taker, const CellSet& reserved) const {
   const bool spares_uplink = taker.has_overdue && !taker.link->is_far &&
                              first_copies_ < first_copies_per_common &&
                              need.first_in(at_most_.front());
-  return spares_uplink ? need & at_most_.at(rare_generation_max) : need;
+  if (!spares_uplink) return need;
+  // Neighbours can pass a failed chunk on only when one of them has had all of it again.
+  const CellSet failed = (taker.overdue & taker.verified_only) - retaken_;
+  return need & (at_most_.at(rare_generation_max) | failed);
 }
 
 unsigned Supply::near_step(const CellSet& need, Cell end) const {
@@ -326,6 +330,8 @@ Supply::Offer Supply::offer(const Choice& choice) {
   const Generation generation = offer.message.rarest.front().generation;
   if (generation == 1 && !taker.link->is_far) ++first_copies_;
   if (generation > rare_generation_max + 1) first_copies_ = 0;
+  if (offer.message.verified.overlaps(offer.message.rarest.front().cells))
+    retaken_.add(offer.message.rarest.front().cells);
   taker.need.remove(offer.message.rarest.front().cells);
   count(offer.message.rarest.front().cells, offer.copy);
   return offer;

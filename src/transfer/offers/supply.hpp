@@ -133,6 +133,7 @@ class Supply {
   CellSet exported_;  ///< sent to another zone
   CellSet verified_;
   CellSet from_faster_;
+  CellSet retaken_;  ///< offered as verified
   std::vector<Taker> takers_;
   CellSet needed_;  ///< all that takers need, and what some needed until a moment ago
   std::size_t needs_since_sum_ = 0;

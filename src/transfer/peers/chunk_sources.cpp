@@ -25,9 +25,11 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
   if (blame_.has_suspects(chunk)) return false;
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& peer = entry.second;
+    // A peer that has just completed the blob was not among the holders that proved slow.
+    const bool is_slow = are_holders_slow_ && candidates_.holders().contains(peer.node);
     return peer.has(chunk) && peer.is_in_reach && !cells_.is_mute(peer.node) &&
            (peer.all || !cells_.is_too_slow(peer.node)) &&
-           (!peer.all || (list_.has_links() && !are_holders_slow_)) &&
+           (!peer.all || (list_.has_links() && !is_slow)) &&
            !peer.unprovable.test(to_value(chunk)) && !blame_.is_set_aside(now, entry.first);
   });
 }

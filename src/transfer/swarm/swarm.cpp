@@ -167,6 +167,7 @@ void Swarm::node_banned(TimePoint now, const NodeId& node) {
 void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
   if (news.size) hint_size(now, *news.size);
   state_.candidates.apply_news(news);
+  if (pieces_.sources.are_holders_slow()) origin_.slow_holders.judge(now);
 }
 
 void Swarm::trio_unreachable(TimePoint now) {

@@ -255,7 +255,7 @@ TEST_SUITE("node/payload_driver") {
     CHECK((stored == chunk));
   }
 
-  TEST_CASE("a relayed chunk that is wrong is mended block by block, another is not kept") {
+  TEST_CASE("a wrong chunk reports the hashes of its blocks, and is not kept") {
     Fixture fixture;
     const SwarmId swarm{1};
     const ChunkIndex index{0};
@@ -281,13 +281,6 @@ TEST_SUITE("node/payload_driver") {
       CHECK(verdict == transfer::ChunkVerdict::mismatch);
       REQUIRE(blocks.size() == right.size());
       for (std::size_t i = 0; i < right.size(); ++i) CHECK((blocks[i] == right[i]) == (i != 1));
-      const bool is_kept = !buffered(payload, source, 0, 1).empty();
-      CHECK(is_kept == (source == transfer::piece_source));
-      if (!is_kept) continue;
-      payload.receive_block(
-          swarm, index, source, second,
-          transfer::SharedBytes::copy_of(ByteView(chunk).subspan(second, limits::block_bytes)));
-      CHECK(verify().first == transfer::ChunkVerdict::ok);
       CHECK(buffered(payload, source, 0, 1).empty());
     }
   }

@@ -62,12 +62,13 @@ TEST_SUITE("transfer/crowd") {
       CHECK(net.origin().bytes_out <= blob.size + 2 * limits::extent_bytes);
       std::size_t convictions = 0;
       for (std::size_t n = 0; n < net.size(); ++n) {
+        // Of 192 chunks. Those who convict the liar name it, and the others then avoid it.
+        CHECK(net.exchange(n).stats().relay_failures <= 3);
         for (const NodeId& banned : net.exchange(n).banned(net.now())) {
           CHECK(banned == net.identity(faulty).node_id());
           ++convictions;
         }
       }
-      CHECK(convictions >= (fault == Fault::lies ? 5 : 0));
       CHECK((convictions > 0) == (fault == Fault::lies));
     }
   }
