@@ -97,7 +97,7 @@ class Rack:
 
 
 def _latest_release() -> Path:
-    return Path(subprocess.run([f"{ROOT}/dev.d/release/release.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
+    return Path(subprocess.check_output([f"{ROOT}/dev.d/release/release.sh"], text=True).strip())
 
 
 def _keep_records(nodes: list[Any], parent: Path) -> None:

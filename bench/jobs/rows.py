@@ -138,7 +138,7 @@ _CLUSTERS = {
     "slow-10": replace(_SLOW, rates=(0.1,)),
     "lossy": replace(_SLOW, loss_percent=2),
     "late": replace(IMAGE, nodes=6, start_spread=1, goals={"slowest": 1.35}),
-    "half-upgraded": replace(IMAGE, nodes=8, is_half_upgraded=True, goals={"copies_max": 1.1, "slowest": None}),
+    "half-upgraded": replace(IMAGE, nodes=8, is_half_upgraded=True, goals={"slowest": None, "copies_max": 1.1}),
 }
 # A publication has no origin, so its publisher is always a holder.
 UNEVEN = {f"{name}-{kind}": replace(row, source=content.source, files=content.files, client=content.client, mib=0,

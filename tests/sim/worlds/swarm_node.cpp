@@ -41,7 +41,7 @@ bool has_wrong(const std::set<std::uint32_t>& frames, std::uint32_t offset, std:
 transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeIndex index) {
   transfer::ExchangeConfig own;
   own.seed = mix_seed(config.seed * 1000 + index);
-  own.relays = config.relays;
+  own.relays = config.relays && !config.old_nodes.contains(index);
   own.mesh_members = config.mesh_members;
   own.zones_use_origin = config.zones_use_origin;
   own.hash_lanes = config.has_sha_instructions || index % 2 == 0 ? 1 : sha256_lanes_max;

@@ -123,7 +123,7 @@ def _(context):
     source.node.change_config({"cache": {"max_bytes": "10MiB"}})
     source.cluster.start()
     (stalled, _), wanted = source.add(40 * MIB, 1), source.job("get", source.add(24 * MIB, 1))
-    for _ in range(24):
+    for _ in range(48):  # each has one or two streams, depending on which segment the cache has taken
         client = socket.create_connection((source.node.address, 30006), timeout=60)
         context.scratch.defer(client.close)
         client.sendall(f"GET /{stalled.removeprefix('s3://')}0.bin HTTP/1.1\r\nHost: {source.node.address}\r\n\r\n".encode())
