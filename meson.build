@@ -2,7 +2,7 @@
 # the tests are built too, and each file is compiled by itself.
 project('waggle', 'cpp',
   version: '0.6.0', license: 'Apache-2.0', meson_version: '>=1.0',
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
+  default_options: ['warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
                     'default_library=static', 'b_staticpic=false', 'b_pie=true', 'unity_size=16'] +
     (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))
 
@@ -17,7 +17,13 @@ if get_option('prebuilt') != ''
 endif
 
 cpp = meson.get_compiler('cpp')
-# GCC 12 reports false positives inside libstdc++ and Boost at -O2 with these.
+if cpp.get_id() == 'gcc' and cpp.version().version_compare('<16')
+  error('waggle needs GCC 16 or newer, but this is GCC @0@. Set CXX to a newer one, or run ./dev build, which takes conda-forge\'s.'.format(
+    cpp.version()))
+endif
+# Not the option cpp_std, because the Meson of Debian 12 does not know this value.
+add_global_arguments('-std=c++23', language: 'cpp')
+# GCC reports false positives inside libstdc++ and Boost at -O2 with these.
 add_project_arguments(cpp.get_supported_arguments(
     '-Wno-restrict', '-Wno-maybe-uninitialized', '-Wno-stringop-overflow', '-Wno-array-bounds',
     '-Wno-stringop-overread', '-Wno-mismatched-new-delete', '-Wno-dangling-pointer', '-Wno-missing-field-initializers'),

@@ -26,7 +26,7 @@ class Traffic:
     from_origin: int
     between_zones: int
 
-    def since(self, earlier: "Traffic") -> "Traffic":
+    def since(self, earlier: Traffic) -> Traffic:
         return Traffic([new - old for new, old in zip(self.received, earlier.received, strict=True)],
                        [new - old for new, old in zip(self.sent, earlier.sent, strict=True)],
                        self.from_origin - earlier.from_origin, self.between_zones - earlier.between_zones)

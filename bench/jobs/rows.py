@@ -16,7 +16,7 @@ class Row:
     goals: dict[str, float | None] = field(default_factory=lambda: {"time": 1.15, "copies_max": 1.05})
     mib: int = 288  # of all files; 0: what a link carries in BOUND_SECONDS
     sizes: tuple[int, ...] = ()  # of each file in bytes, in place of `files` and `mib`
-    versus: "Row | None" = None  # a job with the same files that takes turns with this one
+    versus: Row | None = None  # a job with the same files that takes turns with this one
 
     nodes: int = 7
     holders: int = 0  # the first nodes have the content beforehand; the others are the readers

@@ -14,7 +14,7 @@ fi
 build() { # NAME [LIBRARY...]: bench/peers/swarm/NAME.cpp
   local source=bench/peers/swarm/$1.cpp program=$programs/$1
   if [ "$source" -ot "$program" ]; then return; fi
-  g++ -std=c++20 -O2 -Wall -Wextra -Wpedantic -Werror -o "$program" "$source" "${@:2}"
+  g++ -std=c++23 -O2 -Wall -Wextra -Wpedantic -Werror -o "$program" "$source" "${@:2}"
 }
 build chain
 build reader -lcurl

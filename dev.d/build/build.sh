@@ -22,7 +22,7 @@ configure() {
   if [ -e "$dir/build.ninja" ]; then return; fi
   mkdir -p build
   # Warnings are errors with the compiler of CI. A newer one's new warning must not stop a user's build.
-  if [ "$(toolchain)" = apt ] && [ "$(g++ -dumpversion)" = 12 ]; then werror=true; fi
+  if [ "$(toolchain)" = apt ] && [ "$(gcc_major)" = "$gcc_major_min" ]; then werror=true; fi
   if ! meson setup "$dir" -Dwerror=$werror "${@:2}" >"$log" 2>&1; then
     tail -40 "$log" >&2
     exit 1
@@ -106,7 +106,7 @@ write_checksums() (
 # Clang compiles it in half the time of GCC. Warnings are checked in the GCC build.
 configure_with_clang() {
   dev.d/build/setup.sh build clang || exit 1
-  CC=clang-19 CXX='ccache clang++-19' configure_for_edits "$@" --buildtype=debug -Db_sanitize=address,undefined \
+  CC=clang-22 CXX='ccache clang++-22' configure_for_edits "$@" --buildtype=debug -Db_sanitize=address,undefined \
     -Db_lundef=false -Dwerror=false
 }
 

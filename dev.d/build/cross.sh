@@ -6,8 +6,8 @@ cd "$(dirname "$0")/../.."
 
 dev.d/build/setup.sh arm64
 home=$PWD/.deps/arm64 target=aarch64-conda-linux-gnu
-mapfile -t packages < <(sed -n 's/^gxx=/gxx_impl_linux-aarch64=/p; s/^sysroot_linux-64/sysroot_linux-aarch64/p' dev.d/conda/native.txt)
-tools=$(dev.d/tools/conda.sh cross "${packages[@]}")
+sysroot=$(sed -n 's/^sysroot_linux-64/sysroot_linux-aarch64/p' dev.d/conda/native.txt)
+tools=$(dev.d/tools/conda.sh cross gxx_impl_linux-aarch64=15.2.0 "$sysroot")
 mapfile -t packages < <(entries dev.d/conda/libraries.txt)
 conda=$(CONDA_OVERRIDE_GLIBC=2.28 dev.d/tools/conda.sh arm64 --platform linux-aarch64 "${packages[@]}")
 conda=${conda%/bin}

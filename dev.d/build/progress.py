@@ -18,7 +18,7 @@ class Progress:
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._show_until_end, daemon=True)
 
-    def __enter__(self) -> "Progress":
+    def __enter__(self) -> Progress:
         self._thread.start()
         return self
 

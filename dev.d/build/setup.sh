@@ -1,5 +1,5 @@
 #!/bin/bash
-# Brings a machine to where waggle builds: with apt's packages, or else with a conda-forge environment (toolchain.sh).
+# Brings a machine to where waggle builds: with its GCC and apt's packages, or else with a conda-forge environment (toolchain.sh).
 # Idempotent: looks at what is there, and is done in under a second when nothing is missing.
 #   setup.sh [LIST...]    names of package lists in dev.d/packages; default: build. A line `A | B` means
 #                         the first of them that the distribution has.
@@ -46,7 +46,7 @@ has_conda() { command -v micromamba mamba conda >/dev/null || [ -n "${MAMBA_EXE:
 
 can_use_apt() {
   local lists=(dev.d/packages/build.txt)
-  command -v apt-get >/dev/null || return 1
+  command -v apt-get >/dev/null && has_recent_gcc || return 1
   if [ -z "$(missing_entries)" ]; then return; fi
   # A password is asked for only if there is no other way.
   [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null || { ! has_conda && sudo true 2>/dev/null; } || return 1
@@ -62,7 +62,7 @@ choose_toolchain() {
     echo conda >.deps/toolchain
   else
     say "cannot install the compiler and libraries. That needs micromamba, mamba or conda on PATH," \
-      "or root and a reachable apt mirror that has the packages of dev.d/packages/build.txt." >&2
+      "or GCC $gcc_major_min, root and a reachable apt mirror that has the packages of dev.d/packages/build.txt." >&2
     command -v meson >/dev/null || exit 1
     say "going on with what is installed; Meson names what is missing"
   fi

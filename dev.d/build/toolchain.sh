@@ -5,6 +5,10 @@
 
 toolchain() { echo "${WAGGLE_TOOLCHAIN:-$(cat .deps/toolchain 2>/dev/null)}"; }
 
+gcc_major_min=16
+gcc_major() { { g++ -dumpversion 2>/dev/null || echo 0; } | sed 's/\..*//'; }
+has_recent_gcc() { [ "$(gcc_major)" -ge $gcc_major_min ]; }
+
 # entries FILE...: the lines of package lists.
 entries() { grep -hv '^#' "$@"; }
 

@@ -80,7 +80,7 @@ def compiler_flags(root: str) -> list[str]:
         for word in shlex.split(entry["command"]):
             if word.startswith(("-D", "-I/", "-isystem/")):
                 flags[word] = None
-    return ["-std=c++20", *flags]
+    return ["-std=c++23", *flags]
 
 
 def tidy_group(root: str, name: str) -> str:

@@ -75,7 +75,7 @@ def created():
     seconds = os.environ.get("SOURCE_DATE_EPOCH") or subprocess.run(
         ["git", "-C", os.path.dirname(os.path.abspath(__file__)), "log", "-1", "--format=%ct"],
         check=True, capture_output=True, text=True).stdout
-    return datetime.datetime.fromtimestamp(int(seconds), datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return datetime.datetime.fromtimestamp(int(seconds), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def main():

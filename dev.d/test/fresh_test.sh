@@ -1,6 +1,6 @@
 #!/bin/bash
-# Runs verbs of ./dev on a clone of HEAD, in a minimal Debian that has only git. Needs root.
-#   fresh_test.sh SUITE root|user VERB...    the user has no sudo, but has micromamba
+# Runs verbs of ./dev on a clone of HEAD, in a minimal Debian that has only git and micromamba. Needs root.
+#   fresh_test.sh SUITE root|user VERB...    the user has no sudo
 # With WAGGLE_FRESH_ROOT=DIRECTORY, it works there and keeps it. A second run then compiles only what has changed.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -19,10 +19,8 @@ if [ ! -e "$root/etc/passwd" ]; then
   # The way to the package mirrors may need this machine's CAs.
   cp /etc/ssl/certs/ca-certificates.crt "$root/usr/local/share/ca-certificates/host.crt"
   chroot "$root" update-ca-certificates >/dev/null 2>&1
-  if [ "$account" = user ]; then
-    chroot "$root" useradd --create-home user
-    install "$(command -v micromamba)" "$root/usr/local/bin/"
-  fi
+  if [ "$account" = user ]; then chroot "$root" useradd --create-home user; fi
+  install "$(command -v micromamba)" "$root/usr/local/bin/"
 fi
 rm -rf "$root/srv/waggle.git"
 git clone --quiet --bare --depth 1 "file://$PWD" "$root/srv/waggle.git"

@@ -23,7 +23,7 @@ environment 1 'huggingface_hub==1.*'
 environment 2 'huggingface_hub==2.*' safetensors numpy
 environment xet-1.2 'huggingface_hub==1.2.*' 'hf_xet==1.2.0'
 if [ "${1:-}" = transformers ]; then environment transformers 'transformers==5.*'; fi
-if [ "${1:-}" = pyarrow ]; then environment pyarrow 'huggingface_hub==2.*' 'pyarrow==21.*'; fi
+if [ "${1:-}" = pyarrow ]; then environment pyarrow 'huggingface_hub==2.*' 'pyarrow==27.*'; fi
 
 if [ "${1:-}" = frameworks ] && [ ! -e "$root/frameworks/ready" ]; then
   mkdir -p "$root/frameworks"

@@ -213,7 +213,7 @@ func main() {
 		}
 		return true
 	})
-	params := map[string]any{"nodes": *count, "cores": runtime.NumCPU(), "version": "0.5.3"}
+	params := map[string]any{"nodes": *count, "cores": runtime.NumCPU(), "version": "0.7.0"}
 	// Above 0 for a node that missed answers: a machine too busy for its figures to mean much.
 	score := 0
 	for _, n := range nodes {

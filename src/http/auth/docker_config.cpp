@@ -26,9 +26,9 @@ std::string key_of(const json& object, const std::string& name) {
 }
 
 /// Null if there is none.
-const json& member_of(const json& object, const std::string& name) {
+const json& member_of(const json& object, std::string_view name) {
   static const json absent;
-  const auto found = object.find(key_of(object, name));
+  const auto found = object.find(key_of(object, std::string(name)));
   return found == object.end() ? absent : *found;
 }
 

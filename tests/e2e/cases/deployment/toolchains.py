@@ -24,9 +24,9 @@ BOOST = {
 }
 
 
-def set_up(context, distribution, user_id, *programs):
+def set_up(context, distribution, user_id, *programs, gcc="16.2.0"):
     """Returns the finished script, and the words that apt-get and micromamba got, and the names of the fetched sources."""
-    home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)}".replace(" ", "-")))
+    home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)} {gcc}".replace(" ", "-")))
     shutil.copytree(f"{ROOT}/dev.d", home / "dev.d")
     script = home / "dev.d/build/setup.sh"
     script.write_text(script.read_text().replace("/usr/sbin/policy-rc.d", "policy-rc.d"))
@@ -34,7 +34,7 @@ def set_up(context, distribution, user_id, *programs):
         (home / name).mkdir(parents=True)
     for name in TOOLS:
         (home / "bin" / name).symlink_to(shutil.which(name))
-    scripts = {"id": f"echo {user_id}", **dict.fromkeys(programs, MICROMAMBA)}
+    scripts = {"id": f"echo {user_id}", "g++": f"echo {gcc}", **dict.fromkeys(programs, MICROMAMBA)}
     if distribution in BOOST:
         scripts |= {
             "apt-get": 'echo "$@" >>calls',
@@ -58,10 +58,11 @@ def _(context):
         expect("librust-blake3-dev" in words and "rust" not in words, f"BLAKE3 is not the distribution's: {words}")
 
 
-@case("without root, apt or a recent Boost, pinned packages come from conda-forge")
+@case("without root, apt, GCC 16 or a recent Boost, pinned packages come from conda-forge")
 def _(context):
-    for distribution, user_id in (("Debian 13", 1000), ("RHEL 9", 0), ("Ubuntu 22.04", 0)):
-        done, words = set_up(context, distribution, user_id, "micromamba")
+    machines = (("Debian 13", 1000, "16"), ("RHEL 9", 0, "16"), ("Ubuntu 22.04", 0, "16"), ("Debian 13", 0, "14"))
+    for distribution, user_id, gcc in machines:
+        done, words = set_up(context, distribution, user_id, "micromamba", gcc=gcc)
         expect_equal(
             (done.returncode, words & {"install", "conda-forge"}), (0, {"conda-forge"}), f"{distribution}: {done.stderr}"
         )

@@ -38,7 +38,7 @@ def _(context):
             (("--links", "keep"), kept, ["add --public"]), (("--links", "follow"), followed, ["followed 7 links"])):
         told = run(node, "publish", source, NAME, *options).stderr.splitlines()
         expect_equal(mounted(context, node), wanted, f"the files with {options}")
-        expect(len(told) == len(lines) and all(map(str.__contains__, told, lines)), f"{options}: {told}")
+        expect(all(map(str.__contains__, told, lines, strict=True)), f"{options}: {told}")
     for target, cause in (("../nowhere", "No such file"), ("..", "loop"), ("/", "loop"), ("../tree/bad", "symbolic links")):
         make_links(source, {"bad": target})
         expect("'bad'" in run_json(node, "publish", source, NAME)["warning"] or target == "/", f"no warning of {target}")
