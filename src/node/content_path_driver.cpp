@@ -85,6 +85,10 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity, c
   const Config& config = config_.config;
   open_upstream();
   upstream_->limit_downloads(limits.download);
+  upstream_->share_link([this] {
+    const transfer::Exchange& exchange = core_.distributor().exchange();
+    return mirror::LinkUse{exchange.shared_link_rate(core_.now()), exchange.received_bytes()};
+  });
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
   fetches_ =
       std::make_unique<FetchDriver>(executor_, *payload_, metrics_, limits.download, input,

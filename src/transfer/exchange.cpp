@@ -663,6 +663,12 @@ std::size_t Exchange::read_bytes_max(TimePoint now, FetchId fetch) const {
   return is_paused ? impl_->config.tuning.precedence.trickle_bytes : SIZE_MAX;
 }
 
+std::uint64_t Exchange::shared_link_rate(TimePoint now) const {
+  return impl_->context.link.is_sending(now) ? impl_->context.board.own().rate : 0;
+}
+
+std::uint64_t Exchange::received_bytes() const { return impl_->context.link.received_bytes(); }
+
 std::uint8_t Exchange::upload_load() const {
   const std::size_t open =
       impl_->context.sessions.unsent_blocks() + impl_->context.offers.open_count();

@@ -536,6 +536,10 @@ class Exchange {
   [[nodiscard]] bool is_chunk_near(TimePoint now, SwarmId swarm, ChunkIndex chunk) const;
   [[nodiscard]] bool is_proven(SwarmId swarm) const;
   [[nodiscard]] ExchangeStats stats() const;
+  /// The link's rate while this node sends payload to peers, and otherwise 0 [bytes/s].
+  [[nodiscard]] std::uint64_t shared_link_rate(TimePoint now) const;
+  /// The payload that has come from peers and origins so far.
+  [[nodiscard]] std::uint64_t received_bytes() const;
   /// The swarms, and what they and the segment requests have taken. O(sessions + origins).
   [[nodiscard]] Holdings holdings() const;
   /// How busy the node is with uploads, for its probes to tell: 0 = idle, 255 = at least

@@ -48,6 +48,9 @@ class UpstreamChannel {
   void allow_silence(Duration silence_max) {
     if (lease_) lease_->allow_silence(silence_max);
   }
+  void fit_window(ReceiveWindows& windows, TimePoint now) {
+    if (lease_) lease_->fit_window(windows, now);
+  }
   /// Ends the running operation and all later ones with MirrorError::canceled.
   void cancel();
   /// See UpstreamRequest::unread().

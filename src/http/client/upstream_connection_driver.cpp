@@ -70,6 +70,16 @@ std::uint64_t UpstreamConnection::unread() const {
   return filled_ + (body_done_ ? 0 : buffer_.size() + stream_.unread());
 }
 
+void UpstreamConnection::fit_window(ReceiveWindows& windows, TimePoint now) {
+  if (closed_ || !windows.is_due(now, window_fitted_at_)) return;
+  const bool was_clamped = std::exchange(is_window_clamped_, windows.has_limit());
+  if (is_window_clamped_) {
+    stream_.clamp_window(windows.window_bytes(stream_.round_trip()));
+  } else if (was_clamped) {
+    stream_.clamp_window(UINT64_MAX);
+  }
+}
+
 void UpstreamConnection::cancel() {
   runner_.detach();
   unread_ = unread();

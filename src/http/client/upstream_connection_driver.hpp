@@ -8,6 +8,7 @@
 #include "http/client/host_policy.hpp"
 #include "http/client/name_resolver_driver.hpp"
 #include "http/client/proxy.hpp"
+#include "http/client/receive_windows.hpp"
 #include "http/client/tcp_race_driver.hpp"
 #include "http/error.hpp"
 #include "http/socket/socket_runner_driver.hpp"
@@ -78,6 +79,8 @@ class UpstreamConnection {
                                                       bool is_reused);
   /// For the next request; see UpstreamTarget::silence_max.
   void allow_silence(Duration silence_max) { silence_max_ = silence_max; }
+  /// Due before each read_some().
+  void fit_window(ReceiveWindows& windows, TimePoint now);
   /// Body bytes; 0 = complete. @param batch_bytes  0, or see UpstreamRequest::read_batch()
   boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer,
                                                         std::size_t batch_bytes);
@@ -153,6 +156,8 @@ class UpstreamConnection {
   bool offered_session_ = false;
   bool got_continue_ = false;
   Duration silence_max_{};
+  TimePoint window_fitted_at_{};
+  bool is_window_clamped_ = false;
   bool until_close_ = false;
   bool is_bulk_ = false;  ///< the body may be large enough for an I/O thread
   bool was_batch_ =

@@ -171,6 +171,10 @@ void UpstreamDriver::limit_downloads(std::shared_ptr<RateLimit> limit) {
   services_->turns = std::make_shared<DownloadTurns>(std::move(limit));
 }
 
+void UpstreamDriver::share_link(std::function<LinkUse()> link_use) {
+  services_->windows = std::make_shared<ReceiveWindows>(std::move(link_use));
+}
+
 void UpstreamDriver::reconfigure(UpstreamConfig config) {
   services_->rules =
       std::make_shared<UpstreamRules>(std::move(config), services_->pool->start_generation());

@@ -9,6 +9,7 @@
 #include "base/time.hpp"
 #include "http/auth/auth_challenge.hpp"
 #include "http/auth/credential_provider.hpp"
+#include "http/client/receive_windows.hpp"
 #include "http/client/upstream_failures.hpp"
 #include "http/demand.hpp"
 #include "http/range.hpp"
@@ -272,6 +273,8 @@ class UpstreamDriver {
   /// Charges the bodies of later requests to `limit`, and delays their reads to keep its rate. The
   /// delay counts toward no timeout of the request. Heads and logins never wait.
   void limit_downloads(std::shared_ptr<RateLimit> limit);
+  /// Keeps the bodies of later requests from queueing at the link: see ReceiveWindows.
+  void share_link(std::function<LinkUse()> link_use);
 
   /// Replaces credentials, endpoints and rules; running requests finish under the old ones.
   void reconfigure(UpstreamConfig config);

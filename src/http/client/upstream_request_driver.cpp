@@ -139,6 +139,7 @@ class RunningRequest {
     const TimePoint asked = steady_now();
     DownloadTurns& turns = *self->services_.turns;
     buffer = buffer.first(std::min(buffer.size(), turns.turn_bytes(asked, self->body_kind_)));
+    self->channel_.fit_window(*self->services_.windows, asked);
     auto read = co_await self->channel_.read_some(buffer, std::min(batch_bytes, buffer.size()));
     const TimePoint now = steady_now();
     self->channel_.allow_silence(self->target_.silence_max);

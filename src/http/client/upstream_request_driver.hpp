@@ -5,6 +5,7 @@
 #include "http/auth/redirect_cache.hpp"
 #include "http/auth/upstream_auth_driver.hpp"
 #include "http/client/download_turns.hpp"
+#include "http/client/receive_windows.hpp"
 #include "http/client/slow_servers.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/client/upstream_pauses.hpp"
@@ -42,6 +43,7 @@ struct UpstreamServices {
   std::shared_ptr<HostPauses> pauses;
   std::shared_ptr<RedirectCache> redirects;  ///< replaced with the rules
   std::shared_ptr<DownloadTurns> turns = std::make_shared<DownloadTurns>();
+  std::shared_ptr<ReceiveWindows> windows = std::make_shared<ReceiveWindows>();
   std::shared_ptr<SlowServers> slow_servers = std::make_shared<SlowServers>();
 
   /// UpstreamRoute::to_registry(), which also records a refusal by upstream.allow.

@@ -2,6 +2,7 @@
 // lack of input as temporary. OpenSSL's own read-ahead would move its whole buffer for each record.
 #include "http/socket/socket_stream_driver.hpp"
 
+#include "base/io/tcp_info_driver.hpp"
 #include "base/limits.hpp"
 
 #include <boost/asio/error.hpp>
@@ -17,6 +18,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <cstring>
 
 namespace waggle::mirror {
@@ -166,6 +168,19 @@ SocketWait SocketStream::wait_for(std::size_t bytes) const {
   // OpenSSL may hold nearly a whole record already.
   const std::size_t held = tls_ ? tls_record_bytes_max : 0;
   return {SocketWait::Kind::readable, bytes > held ? bytes - held : 1};
+}
+
+Duration SocketStream::round_trip() const {
+  return std::chrono::microseconds(tcp_info_of(socket_.get()).min_rtt_us);
+}
+
+void SocketStream::clamp_window(std::uint64_t bytes) {
+  // A sender waits for a timer if no whole segment fits, and those of loopback have 64 KiB.
+  const KernelTcpInfo info = tcp_info_of(socket_.get());
+  const std::uint64_t least = std::uint64_t{3} * std::max(info.rcv_mss, info.snd_mss);
+  const int value = static_cast<int>(std::clamp<std::uint64_t>(bytes, least, INT_MAX / 2));
+  static_cast<void>(
+      ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_WINDOW_CLAMP, &value, sizeof(value)));
 }
 
 std::size_t SocketStream::unread() const {

@@ -4,6 +4,7 @@
 #include "base/bytes.hpp"
 #include "base/error.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "base/time.hpp"
 #include "http/socket/socket_wait.hpp"
 
 #include <openssl/bio.h>
@@ -53,6 +54,10 @@ class SocketStream {
 
   /// Bytes that have arrived and were not read, most of them as TLS encrypts them.
   [[nodiscard]] std::size_t unread() const;
+  /// The shortest that TCP has seen; zero if the kernel does not tell.
+  [[nodiscard]] Duration round_trip() const;
+  /// Limits what the server may have in flight. The kernel's own tuning may undo it later.
+  void clamp_window(std::uint64_t bytes);
   /// True if the server has neither sent data nor closed. Session tickets are no data.
   [[nodiscard]] bool is_quiet();
 

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/reset_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "base/io/tcp_info_driver.hpp"
 #include "transfer/error.hpp"
 #include "transfer/io/receive_queue_driver.hpp"
 #include "transfer/io/tcp_connection_driver.hpp"
@@ -25,36 +26,6 @@
 
 namespace waggle::transfer {
 namespace {
-
-/// Linux's tcp_info. glibc's ends before the later fields, and <linux/tcp.h> cannot be included
-/// beside Asio. Fields that the kernel lacks keep their values.
-struct KernelTcpInfo {
-  std::uint8_t state, ca_state, retransmits, probes, backoff;
-  std::array<std::uint32_t, 2> unused_1;
-  std::uint32_t snd_mss, rcv_mss, unacked;
-  std::array<std::uint32_t, 6> unused_2;
-  std::uint32_t last_data_recv_ms, last_ack_recv_ms;
-  std::array<std::uint32_t, 2> unused_3;
-  std::uint32_t rtt_us;
-  std::array<std::uint32_t, 7> unused_4;
-  std::uint32_t total_retrans;
-  std::uint64_t pacing_rate, max_pacing_rate;
-  std::uint64_t bytes_acked;
-  std::array<std::uint64_t, 5> unused_5;
-  std::uint64_t busy_time_us, rwnd_limited_us;  ///< since Linux 4.10
-  std::array<std::uint32_t, 11> unused_6;
-  std::uint32_t snd_wnd = UINT32_MAX;  ///< since Linux 5.4
-};
-static_assert(offsetof(KernelTcpInfo, bytes_acked) == 120 &&
-              offsetof(KernelTcpInfo, busy_time_us) == 168 &&
-              offsetof(KernelTcpInfo, snd_wnd) == 228);
-
-KernelTcpInfo tcp_info_of(int socket) {
-  KernelTcpInfo info{};
-  socklen_t size = sizeof(info);
-  static_cast<void>(::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size));
-  return info;
-}
 
 void add_bytes_in_host(int socket, WaitingBytes& bytes) {
   std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};

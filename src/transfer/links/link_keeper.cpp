@@ -36,6 +36,11 @@ void LinkKeeper::received(TimePoint now, std::uint64_t bytes, bool has_waited) {
 void LinkKeeper::sent(TimePoint now, std::uint64_t bytes) {
   test_.count_sent(bytes);
   judge_.link_used(now);
+  sent_at_ = now;
+}
+
+bool LinkKeeper::is_sending(TimePoint now) const {
+  return sent_at_ && now - *sent_at_ < download_gap_max;
 }
 
 void LinkKeeper::wake(TimePoint now) {

@@ -53,6 +53,8 @@ class LinkKeeper {
   }
 
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+  /// True if payload has left for a peer lately.
+  [[nodiscard]] bool is_sending(TimePoint now) const;
   /// True if the downlink is at least half full, so that another source would gain little.
   [[nodiscard]] bool is_link_full(TimePoint now) const {
     const std::uint64_t rate = board_.own().rate;
@@ -67,7 +69,7 @@ class LinkKeeper {
   LinkJudge judge_;
   RecentRate received_;
   std::uint64_t received_bytes_ = 0;
-  std::optional<TimePoint> update_at_;
+  std::optional<TimePoint> update_at_, sent_at_;
   bool is_downloading_ = false;
   TimePoint read_at_{}, fetching_since_{};
 };

@@ -8,6 +8,7 @@ unit_programs += {'http': {'sources': files(
   'auth/registry_name_test.cpp',
   'auth/token_cache_test.cpp',
   'client/download_turns_test.cpp',
+  'client/receive_windows_test.cpp',
   'client/host_policy_test.cpp',
   'client/lookup_history_test.cpp',
   'client/proxy_test.cpp',
