@@ -9,6 +9,9 @@ if has_csi
   # The headers of a recent Abseil otherwise call functions that only its debug build has.
   if grpc_dep.version().version_compare('>=1.60')
     grpc_dep = declare_dependency(dependencies: grpc_dep, compile_args: '-DNDEBUG')
+  else
+    # An older one includes <ciso646>, about which libstdc++ warns.
+    grpc_dep = declare_dependency(dependencies: grpc_dep, compile_args: cpp.get_supported_arguments('-Wno-cpp'))
   endif
   csi_stubs = []
   foreach name : ['csi', 'registration']

@@ -115,13 +115,11 @@ TEST_SUITE("gossip/relay") {
   TEST_CASE("a storm is batched: nobody passes the hard budget, and all of it arrives") {
     AnnouncementNetwork net = settled(60, 7, 0.01);
     Prng prng(7);
-    std::uint64_t blob = 0;
     const auto began = net.now();
     net.reset_bytes();
     while (net.now() - began < 10s) {
       for (int i = 0; i < 20; ++i) {
         net.announce(static_cast<std::size_t>(prng.below(60)), 1000 + prng.below(400));
-        ++blob;
       }
       net.run_for(100ms);
     }
