@@ -93,7 +93,8 @@ void BlobProver::choose_leader(TimePoint now) {
     out_.send(before->session, FollowMessage{blob_.tag(), limits::chunks_per_blob_max});
   }
   leader_.reset();
-  awaiting_states_since_.reset();
+  // The deadline stays, because a complete blob has no other input that resumes its proof.
+  if (awaiting_states_since_) awaiting_states_since_ = now;
   is_leader_silent_ = false;
   if (next == nullptr) return;
   leader_ = next->node;

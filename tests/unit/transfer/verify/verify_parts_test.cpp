@@ -131,6 +131,14 @@ TEST_SUITE("transfer/blob_prover") {
     prover.advance(rig.now);
     CHECK(rig.emitted<HashLink>().empty());
     CHECK(prover.deadline() == rig.now + 1s);
+    SUBCASE("also if another peer leads meanwhile") {
+      std::uint64_t earlier = 13;
+      while (place(earlier) >= place(first)) ++earlier;
+      rig.add_peer(earlier);
+      prover.choose_leader(rig.now);
+      CHECK(rig.sent<FollowMessage>(earlier).size() == 1);
+      CHECK(prover.deadline() == rig.now + 1s);
+    }
     prover.advance(rig.now + 1s);
     CHECK(rig.emitted<HashLink>().size() == 1);
   }
