@@ -267,4 +267,20 @@ TEST_SUITE("scenario/offers") {
     slice.ranges = {{12 * MiB, 16 * MiB}};
     check_job(offers_job({first, slice}), 1.5);
   }
+
+  TEST_CASE("windows outgrow a link test that a long path has cut short") {
+    constexpr std::uint64_t bytes = 256 * MiB;
+    const sim::JobNode reader{.rate = link_rate, .ranges = {{0, bytes}}};
+    sim::JobPlan plan =
+        offers_job({{.rate = link_rate, .is_holder = true}, reader, reader, reader});
+    plan.blob_bytes = bytes;
+    plan.link_delay = 40ms;
+    check_job(plan, 2);
+  }
+
+  TEST_CASE("a complete segment is committed although the node stops following a slow peer") {
+    sim::JobPlan plan = drawn_job(3143);
+    plan.draw_hardships();
+    check_ends(plan);
+  }
 }

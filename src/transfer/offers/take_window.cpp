@@ -4,7 +4,6 @@
 #include "transfer/offers/offer_messages.hpp"
 
 #include <algorithm>
-#include <cmath>
 
 namespace waggle::transfer {
 namespace {
@@ -15,18 +14,17 @@ constexpr int delay_pieces_max = 32;
 /// While pieces take longer than this, the window shrinks to what arrives in that time.
 constexpr Duration queue_max = std::chrono::milliseconds(250);
 constexpr int window_pieces_min = 3;
-/// The time constant of busy_share().
-constexpr double busy_seconds = 0.25;
 constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 
 }  // namespace
 
 std::uint64_t TakeWindow::size(Duration length) const {
-  Duration size = std::min(shortest_, delay_pieces_max * length) + window_pieces * length;
+  const double delay = to_seconds(std::min(shortest_, delay_pieces_max * length));
+  Duration size = from_seconds(delay * flow_.window_gain()) + window_pieces * length;
   // On a path that is far narrower than the link, the window would be a queue of seconds.
   if (const Duration queue = std::max(queue_max, 3 * size); mean_ > queue)
-    size =
-        std::clamp(from_seconds(busy_share_ * to_seconds(queue)), window_pieces_min * length, size);
+    size = std::clamp(from_seconds(flow_.latest_share() * to_seconds(queue)),
+                      window_pieces_min * length, size);
   return std::max<std::uint64_t>(1, size.count());
 }
 
@@ -42,14 +40,11 @@ std::uint8_t TakeWindow::load(Duration length) const {
 
 Duration TakeWindow::timeout() const { return take_timeout_min + 3 * mean_; }
 
-double TakeWindow::busy_share(TimePoint now) const {
-  return busy_share_ * std::exp(-to_seconds(now - arrived_at_) / busy_seconds);
-}
+double TakeWindow::busy_share(TimePoint now) const { return std::min(1.0, flow_.share(now)); }
 
 // A late piece shows a stalled connection if others came meanwhile, and else too short a timeout.
 void TakeWindow::arrived(TimePoint now, TimePoint taken, Duration length, bool is_late) {
-  busy_share_ = std::min(1.0, busy_share(now) + to_seconds(length) / busy_seconds);
-  arrived_at_ = now;
+  flow_.add(now, length);
   if (is_late && in_time_at_ > taken) return;
   if (!is_late) in_time_at_ = now;
   const Duration delay = now - taken;

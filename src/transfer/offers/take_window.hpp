@@ -3,6 +3,7 @@
 
 #include "base/tally.hpp"
 #include "base/time.hpp"
+#include "transfer/offers/link_flow.hpp"
 
 #include <array>
 #include <cstdint>
@@ -45,8 +46,7 @@ class TakeWindow {
   std::array<Duration, 32> delays_{};  ///< the latest
   std::size_t count_ = 0;
   Duration shortest_{}, mean_{};
-  double busy_share_ = 0;  ///< as of arrived_at_
-  TimePoint arrived_at_{};
+  LinkFlow flow_;
   TimePoint reserved_until_{};
   TimePoint in_time_at_{};  ///< when the last piece came that was not late
 };

@@ -28,7 +28,8 @@ constexpr Duration guessed_round_trip_max = std::chrono::milliseconds(100);
 
 bool UploadWindow::has_room(Duration length) const {
   const Duration delay = std::min(round_trip_, path_delay_ + trip_pieces_max * length);
-  const double seconds = to_seconds(delay) / std::max(taken_share_, taken_share_min) / slowdown_;
+  const double seconds =
+      to_seconds(delay) * flow_.window_gain() / std::max(taken_share_, taken_share_min) / slowdown_;
   return waiting_ < queued_pieces_max * length &&
          open_ + waiting_ < from_seconds(seconds + queued_pieces * to_seconds(length));
 }
@@ -42,10 +43,13 @@ std::optional<TimePoint> UploadWindow::deadline() const {
   return moved_ + from_seconds(to_seconds(waiting_) * slowdown_) + std::chrono::milliseconds(1);
 }
 
+Duration UploadWindow::offer_gap(Duration length) const {
+  return std::chrono::duration_cast<Duration>(length / offers_per_piece / flow_.window_gain());
+}
+
 void UploadWindow::offered(TimePoint now, Duration length) {
   open_ += length;
-  next_offer_at_ =
-      std::max(next_offer_at_, now - burst_pieces * length) + length / offers_per_piece;
+  next_offer_at_ = std::max(next_offer_at_, now - burst_pieces * length) + offer_gap(length);
 }
 
 void UploadWindow::answered(Duration length, std::optional<RoundTrip> round_trip, bool is_taken) {
@@ -76,11 +80,12 @@ std::optional<UploadWindow::Piece> UploadWindow::sent(TimePoint now, SessionId s
   const double took = to_seconds(now - std::max(moved_, piece->queued)) / to_seconds(piece->length);
   slowdown_ = std::max(1.0, slowdown_ + (std::min(took, 4 * slowdown_) - slowdown_) / 8);
   moved_ = now;
+  flow_.add(now, piece->length);
   std::for_each(unsent_.begin(), std::next(piece), [this](Piece& each) { set_stuck(each); });
   const Piece left = *piece;
   unsent_.erase(piece);
   // The pace must not leave a link idle that is faster than its stated rate.
-  if (unsent_.empty()) next_offer_at_ -= left.length / offers_per_piece;
+  if (unsent_.empty()) next_offer_at_ -= offer_gap(left.length);
   return left;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/offers/link_flow.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -49,6 +50,7 @@ class UploadWindow {
   void handle_timeout(TimePoint now);
 
  private:
+  [[nodiscard]] Duration offer_gap(Duration length) const;
   void set_stuck(Piece& piece);
 
   std::deque<Piece> unsent_;
@@ -58,6 +60,7 @@ class UploadWindow {
   Duration path_delay_{};  ///< its part that is no queue
   double taken_share_ = 1;
   double slowdown_ = 1;  ///< pieces take so many times longer to leave than the stated rate says
+  LinkFlow flow_;
   TimePoint moved_{};
   TimePoint next_offer_at_{};
 };
