@@ -12,14 +12,14 @@ class LinkFlow {
  public:
   /// @param length  the piece's time at the stated rate
   void add(TimePoint now, Duration length) {
-    share_ = share(now) + to_seconds(length) / time_constant;
+    const double kept = decay(now), added = to_seconds(length) / time_constant;
+    share_ = share_ * kept + added;
+    busy_share_ = std::min(1.0, busy_share_ * kept + added);
     added_at_ = now;
   }
-  /// Exceeds 1 if the stated rate is too low.
-  [[nodiscard]] double share(TimePoint now) const {
-    return share_ * std::exp(-to_seconds(now - added_at_) / time_constant);
-  }
-  [[nodiscard]] double latest_share() const { return share_; }
+  /// How much of the recent time the link has carried pieces: 0 to 1.
+  [[nodiscard]] double busy_share(TimePoint now) const { return busy_share_ * decay(now); }
+  [[nodiscard]] double latest_busy_share() const { return busy_share_; }
   /// The factor for the part of a window that covers the path's delay. A link test ends before it
   /// fills a long path, so the window grows with the flow, up to twice what that needs.
   [[nodiscard]] double window_gain() const {
@@ -28,9 +28,15 @@ class LinkFlow {
 
  private:
   static constexpr double time_constant = 0.25;  ///< [s]
-  static constexpr double noise = 0.25;
+  /// Bursts on a slow link look like a flow of up to 1.2 times its rate.
+  static constexpr double noise = 0.5;
 
-  double share_ = 0;  ///< as of added_at_
+  [[nodiscard]] double decay(TimePoint now) const {
+    return std::exp(-to_seconds(now - added_at_) / time_constant);
+  }
+
+  /// Both as of added_at_. The first exceeds 1 if the stated rate is too low.
+  double share_ = 0, busy_share_ = 0;
   TimePoint added_at_{};
 };
 

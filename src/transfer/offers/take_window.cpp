@@ -19,11 +19,12 @@ constexpr Duration take_timeout_min = std::chrono::milliseconds(40);
 }  // namespace
 
 std::uint64_t TakeWindow::size(Duration length) const {
-  const double delay = to_seconds(std::min(shortest_, delay_pieces_max * length));
-  Duration size = from_seconds(delay * flow_.window_gain()) + window_pieces * length;
+  const Duration delay = std::min(shortest_, delay_pieces_max * length);
+  Duration size =
+      std::chrono::duration_cast<Duration>(delay * flow_.window_gain()) + window_pieces * length;
   // On a path that is far narrower than the link, the window would be a queue of seconds.
   if (const Duration queue = std::max(queue_max, 3 * size); mean_ > queue)
-    size = std::clamp(from_seconds(flow_.latest_share() * to_seconds(queue)),
+    size = std::clamp(from_seconds(flow_.latest_busy_share() * to_seconds(queue)),
                       window_pieces_min * length, size);
   return std::max<std::uint64_t>(1, size.count());
 }
@@ -40,7 +41,7 @@ std::uint8_t TakeWindow::load(Duration length) const {
 
 Duration TakeWindow::timeout() const { return take_timeout_min + 3 * mean_; }
 
-double TakeWindow::busy_share(TimePoint now) const { return std::min(1.0, flow_.share(now)); }
+double TakeWindow::busy_share(TimePoint now) const { return flow_.busy_share(now); }
 
 // A late piece shows a stalled connection if others came meanwhile, and else too short a timeout.
 void TakeWindow::arrived(TimePoint now, TimePoint taken, Duration length, bool is_late) {
