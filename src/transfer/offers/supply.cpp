@@ -147,7 +147,7 @@ CellSet Supply::allowed(const Taker& taker, const CellSet& reserved) const {
   if (taker.link->is_faster) barred = barred | from_faster_;
   barred = barred - taker.overdue;
   if (taker.has_verified_only) barred = barred | (taker.verified_only - verified_);
-  const CellSet need = taker.need - barred;
+  CellSet need = taker.need - barred;
   const bool spares_uplink = taker.has_overdue && !taker.link->is_far &&
                              first_copies_ < first_copies_per_common &&
                              need.first_in(at_most_.front());
