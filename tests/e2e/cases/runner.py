@@ -28,7 +28,7 @@ sys.exit(run.main())
 """
 # Imports come first, because the user nobody may be unable to read this Python or this tree.
 RUNNER_WITHOUT_ROOT = """
-import multiprocessing.popen_fork, os, sys, run
+import multiprocessing.popen_fork, multiprocessing.resource_tracker, os, sys, run
 cases = run.load_cases()
 chosen = [next(entry for entry in cases if entry[0].startswith(file)) for file in ("paths:", "network:", "diagnosis:", "mount:")]
 run.load_cases = lambda: chosen

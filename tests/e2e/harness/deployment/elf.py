@@ -10,7 +10,8 @@ import subprocess
 INSTRUCTIONS = {
     "x86-64": {
         "branch protection": (rb"\xf3\x0f\x1e\xfa", 500),  # endbr64
-        "stack clash protection": (rb"\x48\x81\xec\x00\x10\x00\x00\x48\x83\x0c\x24\x00", 1),  # sub $4096,%rsp; orq $0,(%rsp)
+        # sub $4096,%rsp, and then orq or orb $0,(%rsp)
+        "stack clash protection": (rb"\x48\x81\xec\x00\x10\x00\x00(?:\x48\x83|\x80)\x0c\x24\x00", 1),
     },
     "arm64": {
         "branch protection": (rb"\x5f\x24\x03\xd5", 100),  # bti c

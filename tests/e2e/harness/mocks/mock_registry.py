@@ -79,7 +79,7 @@ class Authority:
 
     def __init__(self, scratch, name="ca"):
         self._home = scratch.dir("pki", name)
-        self.certificate, self._key = self._make("ca", f"/CN=test {name}")
+        self.certificate, self._key = self._make("ca", f"/CN=test {name}", "-addext", "keyUsage=critical,keyCertSign")
 
     def issue(self, name, *hosts):
         """(certificate file, key file) for these DNS names and IP addresses; without any, a client's."""
