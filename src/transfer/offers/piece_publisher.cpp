@@ -30,8 +30,9 @@ std::uint32_t PiecePublisher::bytes_fetched(FetchId fetch, ChunkIndex chunk, std
       blob_.has(chunk) || arriving_.contains(chunk))
     return 0;
   const CellRun all = cells_of(blob_.layout(), chunk);
-  const std::uint32_t before = std::min(fetched_[chunk], filled);
-  fetched_[chunk] = filled;
+  FetchBuffer& buffer = fetched_[chunk];
+  const std::uint32_t before = std::min(buffer.filled, filled);
+  if (filled >= buffer.filled) buffer = {fetch, filled};
   // A piece should not be cut where a read happens to end.
   const Cell end = std::min(all.first + filled / cell_bytes, all.end - 1);
   const Cell step = is_withholding_ ? 1 : sender_.piece_cells(blob_.layout());
@@ -65,8 +66,11 @@ void PiecePublisher::stop_withholding() {
 }
 
 void PiecePublisher::drop_unfetched() {
-  for (const auto& [chunk, filled] : std::map(fetched_)) {
-    if (!fetches_.covers(to_value(chunk)) || arriving_.contains(chunk)) withdraw(chunk);
+  for (auto entry = fetched_.begin(); entry != fetched_.end();) {
+    const auto [chunk, buffer] = *entry++;
+    if (fetches_.find_running(buffer.fetch) == nullptr || !fetches_.covers(to_value(chunk)) ||
+        arriving_.contains(chunk))
+      withdraw(chunk);
   }
 }
 

@@ -27,7 +27,7 @@ class PiecePublisher final : public PieceStore {
   void reset();
   /// See Exchange::fetch_bytes. Returns the number of new bytes.
   std::uint32_t bytes_fetched(FetchId fetch, ChunkIndex chunk, std::uint32_t filled);
-  /// Withdraws the cells of the chunks that no fetch will complete.
+  /// Withdraws the cells of the chunks that their fetch will not complete.
   void drop_unfetched();
   void piece_arrived(OfferedPiece piece, bool is_from_faster);
   void chunk_stored(ChunkIndex chunk, bool is_fetched);
@@ -59,8 +59,12 @@ class PiecePublisher final : public PieceStore {
   OfferSender& sender_;
   OutputQueue& out_;
 
-  /// The chunks whose cells on offer lie in the buffer of a fetch, and how far that is filled.
-  std::map<ChunkIndex, std::uint32_t> fetched_;
+  struct FetchBuffer {
+    FetchId fetch{};
+    std::uint32_t filled = 0;
+  };
+  /// The chunks whose cells on offer lie in the buffer of a fetch. It is gone when that fetch ends.
+  std::map<ChunkIndex, FetchBuffer> fetched_;
   CellSet own_, withheld_;
   bool is_withholding_ = false;
 };

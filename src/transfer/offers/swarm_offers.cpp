@@ -237,10 +237,8 @@ void SwarmOffers::advance(TimePoint now, bool is_active) {
   }
   if (receiver_.deadline().value_or(TimePoint::max()) <= now) receiver_.handle_timeout(now);
   const bool has_news = demand_.update(now, is_active && !blob_.is_proven());
-  if (has_news) {
-    publisher_.drop_unfetched();
-    peer_cells_.mute(now, demand_.fetching());
-  }
+  publisher_.drop_unfetched();
+  if (has_news) peer_cells_.mute(now, demand_.fetching());
   const bool has_new_imports = imports_.update(now);
   if (has_new_imports && peers_.has_old_peers()) work_.wake_all_peers();
   announcer_.set_listening(is_listening());
