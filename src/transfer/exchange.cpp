@@ -420,6 +420,7 @@ content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
   impl_->context.paces.set_limits(upload, download);
+  impl_->context.offers.watch().restart();
   impl_->context.link.set_limit(impl_->context.paces.own_limit());
 }
 

@@ -31,11 +31,12 @@ bool is_notably_faster(std::uint64_t rate, std::uint64_t other) { return rate > 
 }  // namespace
 
 void LinkJudge::set_limit(std::uint64_t limit) {
-  // A test under the old limit has measured only that.
+  // Tests and flows under the old limit have measured only that.
   if (std::exchange(limit_, limit) >= limit) return;
   rate_ = node_.config().link_rate;
   is_confirmed_ = false;
   attempts_ = 0;
+  collapsed_rate_ = UINT64_MAX;
 }
 
 void LinkJudge::fetches_at(TimePoint now, std::uint64_t flow) {

@@ -12,7 +12,9 @@ constexpr Duration collapse_time = std::chrono::milliseconds(400);
 }  // namespace
 
 void UplinkWatch::piece_left(TimePoint now, const UploadWindow::Piece& piece, bool is_witness) {
-  if (now - piece.queued < late_pieces * piece.length) return period_.reset();
+  if (std::exchange(is_restarted_, false)) counts_from_ = now;
+  if (piece.queued < counts_from_ || now - piece.queued < late_pieces * piece.length)
+    return period_.reset();
   // The uplink may have been idle between the last piece and this one's TAKE.
   if (!period_ || piece.queued > period_->last) {
     period_ = {now, now};

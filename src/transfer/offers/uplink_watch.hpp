@@ -18,6 +18,8 @@ class UplinkWatch {
   [[nodiscard]] std::optional<double> take_rate() { return std::exchange(rate_, std::nullopt); }
   /// True once if that time had a single taker, whose own link may be the slow one.
   [[nodiscard]] bool take_doubt() { return std::exchange(is_doubted_, false); }
+  /// The rate limits have changed. Pieces that already wait say nothing about the link then.
+  void restart() { is_restarted_ = true; }
 
  private:
   /// A time in which every piece was late.
@@ -31,6 +33,8 @@ class UplinkWatch {
   std::optional<Period> period_;
   std::optional<double> rate_;
   bool is_doubted_ = false;
+  bool is_restarted_ = false;
+  TimePoint counts_from_{};
 };
 
 }  // namespace waggle::transfer

@@ -186,6 +186,7 @@ TEST_SUITE("transfer/link_keeper") {
       rig.keeper.set_limit(is_limited ? 1'000'000 : UINT64_MAX);
       rig.run_for(3s);
       CHECK(rig.board.own().is_slow == is_limited);
+      rig.keeper.uplink_collapsed(rig.now, 100'000);
     }
   }
 }

@@ -34,6 +34,14 @@ TEST_SUITE("transfer/uplink_watch") {
     CHECK_FALSE(watch.take_rate());
   }
 
+  TEST_CASE_FIXTURE(UplinkRig, "pieces that have waited under another rate limit give no rate") {
+    watch.restart();
+    send(2, [](std::uint32_t piece) { return 5s + piece * 10ms; });
+    CHECK_FALSE(watch.take_rate());
+    send(2, long_wait);
+    CHECK(watch.take_rate());
+  }
+
   TEST_CASE_FIXTURE(UplinkRig, "one slow connection gives no rate, but calls for a test") {
     send(1, long_wait);
     CHECK_FALSE(watch.take_rate());
