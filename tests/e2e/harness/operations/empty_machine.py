@@ -17,6 +17,14 @@ exec chroot {root} /usr/bin/env -i -C /home/user "$@"
 """
 
 
+def _prefixes(program):
+    """The installations that a program's links lead through. pyenv's may itself be a link."""
+    while program.is_symlink():
+        program = program.parent / program.readlink()
+        yield str(program.parents[1])
+    yield str(program.resolve().parents[1])
+
+
 class EmptyMachine:
     """A root directory in scratch, on the network of a Lan's `host`. It sees the system's /usr and `tools` read-only.
 
@@ -34,7 +42,7 @@ class EmptyMachine:
         self.write("/etc/nsswitch.conf", "hosts: files\n")
 
         interpreters = [pathlib.Path(directory, "python") for directory in tools]
-        prefixes = {str(python.resolve().parents[1]) for python in interpreters if python.exists()}
+        prefixes = {prefix for python in interpreters if python.exists() for prefix in _prefixes(python)}
         shared = {path: path for path in {"/usr", os.path.realpath(f"{ROOT}/.deps"), *prefixes}}
         for target in shared:
             self.path(target).mkdir(parents=True, exist_ok=True)
