@@ -1,6 +1,6 @@
 module waggle.invalid/tests/e2e/tools/stargz
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/containerd/containerd/v2 v2.2.0
