@@ -2,6 +2,7 @@
 #pragma once
 
 #include "transfer/peers/candidate_set.hpp"
+#include "transfer/precedence/downlink.hpp"
 #include "transfer/precedence/origin_link.hpp"
 #include "transfer/precedence/precedence_message.hpp"
 #include "transfer/pull/downloads.hpp"
