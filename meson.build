@@ -17,7 +17,8 @@ if get_option('prebuilt') != ''
 endif
 
 cpp = meson.get_compiler('cpp')
-if cpp.get_id() == 'gcc' and cpp.version().version_compare('<16')
+# The release for arm64 is cross-compiled with GCC 15 (dev.d/build/cross.sh).
+if cpp.get_id() == 'gcc' and cpp.version().version_compare(meson.is_cross_build() ? '<15' : '<16')
   error('waggle needs GCC 16 or newer, but this is GCC @0@. Set CXX to a newer one, or run ./dev build, which takes conda-forge\'s.'.format(
     cpp.version()))
 endif
