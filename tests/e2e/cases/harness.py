@@ -163,13 +163,14 @@ def _(context):
 
 @case("leaving a scratch directory ends its processes and removes it, also on SIGTERM")
 def _(context):
-    script = ("import signal, sys, time; sys.path.insert(0, sys.argv[1])\n"
+    script = ("import os, signal, sys; sys.path.insert(0, sys.argv[1])\n"
               "from harness.runner.process import Scratch\n"
               "signal.signal(signal.SIGTERM, lambda *_: sys.exit(3))\n"
+              "signalled, wakeup = os.pipe2(os.O_CLOEXEC); os.set_blocking(wakeup, False); signal.set_wakeup_fd(wakeup)\n"
               "with Scratch('waggle-selftest-') as scratch:\n"
               "    child = scratch.start('sleeper', ['sleep', '1000'])\n"
               "    print(child.pid, scratch.path, flush=True)\n"
-              "    while True: time.sleep(0.1)\n")  # pause() misses a signal that comes just before it
+              "    while True: os.read(signalled, 1)\n")  # pause() misses a signal that comes just before it
     here = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
     with subprocess.Popen([sys.executable, "-c", script, here], stdout=subprocess.PIPE, text=True) as parent:
         pid, path = parent.stdout.readline().split()
