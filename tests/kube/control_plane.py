@@ -89,7 +89,7 @@ class ControlPlane:
         self.kubectl("create", "serviceaccount", "default", "-n", name)
 
     def lead_to_api(self, run):
-        """What kube-proxy does for the one Service that pods need here; `run` runs a command on their node."""
+        """What kube-proxy does for the API's Service, on a host without it; `run` runs a command there."""
         rule = f"ip daddr {API_SERVICE} tcp dport 443 dnat to {self.address}:6443"
         run("nft", "-f", "-", input="table ip services {\n" + "".join(
             f"  chain {hook} {{\n    type nat hook {hook} priority -100;\n    {rule}\n  }}\n"

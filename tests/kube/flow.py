@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The cluster of `./dev kube up`, until SIGTERM: a control plane and three machines with containerd and kubelet.
+"""The cluster of `./dev kube up`, until SIGTERM: a control plane and three machines with containerd, kubelet and kube-proxy.
 
 dev.d/test/kube.sh starts it in the background, reads what it writes to `build/kube/cluster`, and ends it."""
 
@@ -11,7 +11,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "e2e"), HERE]
 
-from control_plane import ControlPlane  # noqa: E402
+from control_plane import API_SERVICE, ControlPlane  # noqa: E402
 from harness.clients.basic import HOST  # noqa: E402
 from harness.nodes.cluster import ROOT  # noqa: E402
 from harness.origins.image import MIB, make_image  # noqa: E402
@@ -38,6 +38,9 @@ def start_cluster(context):
     names = [f"node/{name}" for name in lab.addresses]
     wait_for(lambda: control.try_kubectl("get", *names), 120, "the nodes are registered", every=0.5)
     control.kubectl("wait", "--for=condition=Ready", *names, "--timeout=120s")
+    for machine in machines:
+        wait_for(lambda machine=machine: API_SERVICE in machine.run("iptables-save", "-t", "nat"), 120,
+                 f"kube-proxy of {machine.name} leads to the API", every=0.5)
     return lab, control, machines
 
 

@@ -1,4 +1,4 @@
-"""A machine whose kubelet runs the pods of a control plane in its own containerd."""
+"""A machine whose kubelet runs the pods of a control plane in its own containerd, and whose kube-proxy leads to Services."""
 
 import json
 import os
@@ -59,7 +59,7 @@ class KubeNode(Machine):
         os.makedirs(f"{self.home}/cni")
         super().start([pause_image(self.host.scratch), IMAGE])
         self._give_pod_network()
-        control.lead_to_api(self.run)
+        self._start_proxy(control)
         self.host.scratch.defer(remove_cgroups, self._cgroup)
         for tunable in TUNABLES:
             copy = f"{self.home}/{os.path.basename(tunable)}"
@@ -74,6 +74,13 @@ class KubeNode(Machine):
             f"--hostname-override={self.name}", "--root-dir=/var/lib/kubelet", f"--cert-dir={self.home}/pki", "--v=2"))
         return self
 
+    def _start_proxy(self, control):
+        """With 0 for each conntrack setting, it leaves those of the whole machine as they are."""
+        self.host.scratch.start(f"kube-proxy-{self.name}", self.command(
+            tool("kube-proxy"), f"--kubeconfig={control.kubeconfig}", f"--hostname-override={self.name}",
+            "--proxy-mode=iptables", "--iptables-localhost-nodeports=false", "--conntrack-max-per-core=0",
+            "--conntrack-min=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0"))
+
     def _kubelet_config(self, dns):
         return {
             "kind": "KubeletConfiguration", "apiVersion": "kubelet.config.k8s.io/v1beta1",
@@ -86,7 +93,7 @@ class KubeNode(Machine):
             "imageGCHighThresholdPercent": 100, "nodeStatusUpdateFrequency": "2s"}
 
     def _give_pod_network(self):
-        """Pods of this node reach each other and the node; those of other nodes are not reached."""
+        """Pods of this node reach each other and the node. Other hosts see them with the node's address."""
         with open(f"{self.home}/cni/10-pods.conflist", "w") as file:
             json.dump({"cniVersion": "0.4.0", "name": "pods", "plugins": [
                 {"type": "bridge", "bridge": "cni0", "isGateway": True, "ipMasq": True, "ipam": {

@@ -8,7 +8,7 @@ from harness.runner.process import wait_for
 
 IMAGE = os.path.join(ROOT, "build", "waggle-image.tar")
 # Directories that containerd, runc and waggle write to.
-OWN = ("/var/lib", "/var/log", "/etc/containerd", "/run")
+OWN = ("/var/lib", "/var/log", "/etc/containerd", "/etc/docker", "/run")
 
 CONTAINERD = """version = 2
 root = "/var/lib/containerd"
@@ -74,6 +74,12 @@ class Machine:
     def _boot(self):
         """Process 1 of the node: when it ends, everything on the node does."""
         script = ["mount --make-rshared /"]
+        if not all(map(os.path.isdir, OWN)):
+            # A missing mount point is made in an overlay, so that this machine's /etc does not change.
+            layers = self.host.dir("node", self.name, "etc")
+            script += [f"mount -t tmpfs tmpfs {layers}", f"mkdir {layers}/upper {layers}/work",
+                       f"mount -t overlay overlay -o lowerdir=/etc,upperdir={layers}/upper,workdir={layers}/work /etc",
+                       f"mkdir -p {' '.join(OWN)}"]
         for place in OWN:
             os.makedirs(self.path(place), exist_ok=True)
             script.append(f"mount --bind {self.path(place)} {place}")
