@@ -4,6 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 helm=$(dev.d/tools/helm.sh)
 out=deploy/kustomize
+# The manifests must work on every cluster that the chart supports.
+oldest=$(sed -n 's/^kubeVersion: ">=\(.*\)-0"$/\1/p' deploy/helm/waggle/Chart.yaml)
 if [ "${1:-}" = --check ]; then
   out=$(mktemp -d)
   trap 'rm -rf "$out"' EXIT
@@ -25,7 +27,7 @@ metadata:
     # Pods that use the node's network and directories need this where Pod Security is enforced.
     pod-security.kubernetes.io/enforce: privileged
 TEXT
-    "$helm" template waggle deploy/helm/waggle --namespace waggle --skip-tests --set key.existingSecret=waggle-key "$@" |
+    "$helm" template waggle deploy/helm/waggle --namespace waggle --kube-version "$oldest" --skip-tests --set key.existingSecret=waggle-key "$@" |
       grep -vE '^# Source: |^ *(helm.sh/chart|app.kubernetes.io/managed-by): '
   } >"$out/$file"
 }

@@ -57,7 +57,7 @@ huggingface:
     allow: []                    # CIDRs of the pods, needed with hostNetwork: [10.244.0.0/16]
   token:                         # the nodes' token, for `preload`, `waggle warm` and clients on 127.0.0.1
     existingSecret: ""
-    key: token
+    key: token                   # with this default, the key HF_TOKEN works too
   tls:
     existingSecret: ""           # of type kubernetes.io/tls; pods then use https
 
@@ -67,6 +67,7 @@ objects:
   service:
     enabled: false
     port: 80
+    ingress: { enabled: false, className: "", host: "", tlsSecret: "", annotations: {} }   # for clients outside the cluster
   accessKeys:                    # a Secret with ACCESS_KEY:SECRET lines; the Service needs it
     existingSecret: ""
     key: access-keys
@@ -109,7 +110,7 @@ cache:
 #   store: { cache: { hostPath: /mnt/nvme/waggle, maxBytes: 80%, minFree: 5% } }
 #   cache-only: { cache: { maxBytes: 10GiB } }
 # Of each role: cache, config, resources, nodeSelector, preload, containerd, credentialProviders, image, extraVolumes,
-# extraVolumeMounts.
+# extraVolumeMounts. A role's preload is added to the common one; `preload: []` gives the role none.
 roles: {}
 roleLabel: waggle/role
 
@@ -127,6 +128,11 @@ resources:
   limits: { memory: 1Gi }        # includes the page cache: add a model's size, and its first load needs no disk
 updateStrategy: { maxUnavailable: 10% }
 terminationGracePeriodSeconds: 300   # running downloads may use it; an idle pod ends at once
+# While a node's pod is not ready, the Services lead its clients to other nodes, and `allow` also admits the nodes' addresses.
+# false: to their own node only. null = true from Kubernetes 1.34.
+preferSameNode: null
+# The CSI driver and containerd's set-up stay until waggled has exited. null = true from Kubernetes 1.29; every kubelet needs that too.
+nativeSidecars: null
 podAnnotations: {}
 podLabels: {}
 podSecurityContext: {}           # laid over the chart's; where SELinux enforces: { seLinuxOptions: { type: spc_t } }

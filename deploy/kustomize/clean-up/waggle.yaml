@@ -287,6 +287,19 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
+        # kubelet has created these directories for waggle's pod. Certificates stay.
+        - name: mount-points
+          image: "localhost/waggle:0.6.0"
+          imagePullPolicy: IfNotPresent
+          command: [sh, -c, "rm -f /plugins/csi.waggle.dev/csi.sock; rmdir /plugins/csi.waggle.dev /docker/certs.d 2>/dev/null || true"]
+          securityContext:
+            runAsUser: 0
+            runAsNonRoot: false
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: docker, mountPath: /docker }
       containers:
         - name: waggled
           image: "localhost/waggle:0.6.0"
@@ -303,6 +316,8 @@ spec:
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: containerd-hosts
           hostPath: { path: /etc/containerd/certs.d, type: DirectoryOrCreate }
+        - name: docker
+          hostPath: { path: /etc/docker, type: DirectoryOrCreate }
         - name: cache
           hostPath: { path: /var/lib/waggle, type: DirectoryOrCreate }
         - name: parent

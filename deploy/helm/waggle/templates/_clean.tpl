@@ -5,7 +5,9 @@ buckets stays whole, unless cleanUpObjects is set. */}}
 {{- $v := .root.Values -}}
 {{- $image := include "waggle.image" .root | quote -}}
 {{- $onNode := eq .cache.type "hostPath" -}}
-{{- if or $onNode $v.containerd.configure -}}
+{{- $csi := include "waggle.csi" .root | fromYaml -}}
+{{- $hasDockerCerts := has "/etc/docker/certs.d" (include "waggle.containerdDirs" .root | fromJson).certs -}}
+{{- if or $onNode $v.containerd.configure $hasDockerCerts -}}
 initContainers:
 {{- end }}
   {{- if $onNode }}
@@ -62,6 +64,22 @@ initContainers:
     volumeMounts:
       - { name: containerd-hosts, mountPath: {{ $v.containerd.hostsDir }} }
   {{- end }}
+  {{- if or $hasDockerCerts $csi.enabled }}
+  # kubelet has created these directories for waggle's pod. Certificates stay.
+  - name: mount-points
+    image: {{ $image }}
+    imagePullPolicy: {{ $v.image.pullPolicy }}
+    command: [sh, -c, "rm -f /plugins/csi.waggle.dev/csi.sock; rmdir /plugins/csi.waggle.dev /docker/certs.d 2>/dev/null || true"]
+    securityContext:
+      {{- include "waggle.nodeFiles" .root | nindent 6 }}
+    volumeMounts:
+      {{- if $hasDockerCerts }}
+      - { name: docker, mountPath: /docker }
+      {{- end }}
+      {{- if $csi.enabled }}
+      - { name: plugins, mountPath: /plugins }
+      {{- end }}
+  {{- end }}
 containers:
   - name: waggled
     image: {{ $image }}
@@ -77,6 +95,14 @@ volumes:
   {{- if $v.containerd.configure }}
   - name: containerd-hosts
     hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }
+  {{- end }}
+  {{- if $hasDockerCerts }}
+  - name: docker
+    hostPath: { path: /etc/docker, type: DirectoryOrCreate }
+  {{- end }}
+  {{- if $csi.enabled }}
+  - name: plugins
+    hostPath: { path: {{ printf "%s/plugins" (clean $csi.kubeletDir) | quote }}, type: DirectoryOrCreate }
   {{- end }}
   {{- if $onNode }}
   - name: cache

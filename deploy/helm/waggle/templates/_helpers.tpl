@@ -17,6 +17,11 @@ app.kubernetes.io/name: {{ include "waggle.name" . }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
 
+{{/* For kubectl's --selector: waggled's DaemonSets and pods, of all roles. */}}
+{{- define "waggle.nodeLabels" -}}
+app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=node
+{{- end -}}
+
 {{- define "waggle.labels" -}}
 {{ include "waggle.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -105,11 +110,13 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- concat $words .Values.registries | toJson -}}
 {{- end -}}
 
-{{/* The chart's values with a role's laid over them: (dict "root" $ "role" NAME), "" for all other nodes. */}}
+{{/* The chart's values with a role's laid over them: (dict "root" $ "role" NAME), "" for all other nodes.
+A role's `preload` is added to the common one, unless it is empty. */}}
 {{- define "waggle.roleValues" -}}
 {{- $common := omit .root.Values "roles" | deepCopy -}}
 {{- $own := get .root.Values.roles .role | default dict | deepCopy -}}
 {{- if ($own.image).tag }}{{ $_ := unset $common.image "digest" }}{{ end -}}
+{{- with $own.preload }}{{ $_ := set $own "preload" (concat ($common.preload | default list) . | uniq) }}{{ end -}}
 {{- mustMergeOverwrite $common $own | toYaml -}}
 {{- end -}}
 
@@ -182,11 +189,17 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- define "waggle.configEnv" -}}
 {{- $v := .Values -}}
 {{- $hasProviders := not (empty ($v.credentialProviders).config) -}}
+{{- $failover := include "waggle.failoverPorts" . | fromJsonArray -}}
+{{- /* A pod that is led to another node's address may be masqueraded as its own node. */ -}}
+{{- $masqueraded := ternary $failover list $v.hostNetwork -}}
 {{- range $key, $value := dict
+  "huggingface.allow_members" (has "huggingface" $masqueraded)
   "huggingface.xet_hosts" (include "waggle.xetHosts" .)
   "kubernetes.bypass_file" (include "waggle.bypassFile" .)
   "kubernetes.startup_taint" $v.startupTaint
   "kubernetes.zone_label" (include "waggle.zoneLabel" .)
+  "mirror.allow_members" (has "mirror" $masqueraded)
+  "node.load_balanced" (not (empty $failover))
   "node.stop_timeout" (printf "%ds" ($v.terminationGracePeriodSeconds | default 30 | int))
   "upstream.credential_provider_config" (ternary "/etc/waggle/providers/config" "" $hasProviders)
   "upstream.credential_provider_dir" (ternary "/etc/waggle/providers/bin" "" $hasProviders) }}
@@ -194,7 +207,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $section := get ($v.config | default dict) (splitList "." $key | first) | default dict }}
 {{- if and $value (not (hasKey $section (splitList "." $key | last))) (not (contains $name (toJson $v.extraEnv))) }}
 {{- if eq $key "node.stop_timeout" }}
-# Keep this equal to terminationGracePeriodSeconds.
+# Keep this equal to terminationGracePeriodSeconds{{ if $failover }}, less the sleep of preStop{{ end }}.
 {{- end }}
 - { name: {{ $name }}, value: {{ quote $value }} }
 {{- end }}

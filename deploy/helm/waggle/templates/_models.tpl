@@ -27,7 +27,7 @@ tls_key: /etc/waggle/huggingface-tls/tls.key
 {{- end }}
 {{- end -}}
 
-{{/* The names of the Service, which always lead a pod to the same node. */}}
+{{/* The names of the Service. No proxy hides TLS behind them. */}}
 {{- define "waggle.xetHosts" -}}
 {{- $hub := include "waggle.huggingface" . | fromYaml -}}
 {{- if and $hub.service.enabled (not $hub.tls.existingSecret) -}}

@@ -2,11 +2,14 @@
 {{- $objects := include "waggle.objects" . | fromYaml }}
 {{- $objectsSecrets := include "waggle.objectsSecrets" . | trim }}
 {{- $csi := include "waggle.csi" . | fromYaml }}
+{{- $nativeSidecars := include "waggle.nativeSidecars" . }}
+{{- $stopDelay := ternary 5 0 (and (not .Values.cleanUp) (ne (include "waggle.failoverPorts" .) "[]")) }}
 {{- $roles := keys .Values.roles | sortAlpha }}
 {{- range $role := prepend $roles "" }}
 {{- $at := dict "root" $ "role" $role }}
 {{- $v := include "waggle.roleValues" $at | fromYaml }}
-{{- $root := dict "Values" $v "Chart" $.Chart "Release" $.Release }}
+{{- $root := dict "Values" $v "Chart" $.Chart "Release" $.Release "Capabilities" $.Capabilities }}
+{{- $sidecars := include "waggle.sidecars" $root | trim }}
 {{- $cache := $v.cache }}
 {{- $providers := $v.credentialProviders | default dict }}
 {{- if and $csi.enabled (ne $cache.type "hostPath") }}
@@ -60,7 +63,7 @@ spec:
       hostNetwork: {{ $v.hostNetwork }}
       dnsPolicy: {{ ternary "ClusterFirstWithHostNet" "ClusterFirst" $v.hostNetwork }}
       priorityClassName: {{ $v.priorityClassName | quote }}
-      terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add ($v.terminationGracePeriodSeconds | default 30) $stopDelay }}
       securityContext:
         {{- $security := dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 "runAsNonRoot" true
           "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
@@ -115,6 +118,9 @@ spec:
           volumeMounts:
             {{- include "waggle.containerdMounts" (dict "root" $root "writable" true) | trim | nindent 12 }}
         {{- end }}
+        {{- if and $sidecars $nativeSidecars }}
+        {{- $sidecars | nindent 8 }}
+        {{- end }}
       {{- end }}
       containers:
         - name: waggled
@@ -146,6 +152,10 @@ spec:
             {{- if $objects.service.enabled }}
             - { name: objects, containerPort: {{ $objects.port }} }
             {{- end }}
+          {{- with $stopDelay }}
+          # An idle waggled would exit before kube-proxy has taken it out of the Services.
+          lifecycle: { preStop: { sleep: { seconds: {{ . }} } } }
+          {{- end }}
           startupProbe:
             httpGet: { path: /livez, port: ops }
             periodSeconds: 1
@@ -199,29 +209,8 @@ spec:
             {{- with include "waggle.containerdMounts" (dict "root" $root "writable" false) | trim }}
             {{- . | nindent 12 }}
             {{- end }}
-        {{- if $v.containerd.configure }}
-        # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
-        # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
-        - name: containerd-revert
-          image: {{ include "waggle.image" $root | quote }}
-          imagePullPolicy: {{ $v.image.pullPolicy }}
-          command:
-            - sh
-            - -c
-            - trap 'exec waggle containerd --hosts-dir={{ $v.containerd.hostsDir }} revert' TERM; while sleep 30 & wait $!; do "$@" --refresh; done
-            - sh
-            {{- include "waggle.containerdApply" $root | fromJsonArray | toYaml | nindent 12 }}
-          {{- with include "waggle.bypassFile" $root }}
-          env: [{ name: WAGGLE_KUBERNETES_BYPASS_FILE, value: {{ . }} }]
-          {{- end }}
-          resources:
-            requests: { cpu: 1m, memory: 4Mi }
-            limits: { memory: 32Mi }
-          securityContext:
-            runAsGroup: 0
-            {{- include "waggle.nodeFiles" $ | nindent 12 }}
-          volumeMounts:
-            {{- include "waggle.containerdMounts" (dict "root" $root "writable" true) | trim | nindent 12 }}
+        {{- if and $sidecars (not $nativeSidecars) }}
+        {{- $sidecars | nindent 8 }}
         {{- end }}
         {{- with $v.preload }}
         # Not an init container: it needs waggled, and image pulls must not wait for a model.
@@ -240,9 +229,6 @@ spec:
             {{- include "waggle.locked" $ | nindent 12 }}
           volumeMounts:
             - { name: run, mountPath: /run/waggle }
-        {{- end }}
-        {{- if $csi.enabled }}
-        {{- include "waggle.csiContainer" $root | nindent 8 }}
         {{- end }}
       volumes:
         {{- if $csi.enabled }}
@@ -298,7 +284,16 @@ spec:
         {{- end }}
         {{- with $hub.token.existingSecret }}
         - name: huggingface
+          {{- if eq $hub.token.key "token" }}
+          # The file `token` has the Secret's key of that name, or else HF_TOKEN: the later source wins.
+          projected:
+            defaultMode: 0400
+            sources:
+              - secret: { name: {{ quote . }}, optional: true, items: [{ key: HF_TOKEN, path: token }] }
+              - secret: { name: {{ quote . }} }
+          {{- else }}
           secret: { secretName: {{ quote . }}, defaultMode: 0400, items: [{ key: {{ quote $hub.token.key }}, path: token }] }
+          {{- end }}
         {{- end }}
         {{- with (($v.mirror).tls).existingSecret }}
         - name: mirror-tls

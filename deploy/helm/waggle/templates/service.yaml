@@ -29,9 +29,10 @@ metadata:
   labels:
     {{- include "waggle.labels" $ | nindent 4 }}
 spec:
-  internalTrafficPolicy: Local
-  # A stopping pod is not ready, but still serves the rest of a download, and its node has no other.
-  publishNotReadyAddresses: true
+  {{- /* An Ingress controller must not be given pods that are not ready. */}}
+  {{- if or (include "waggle.preferSameNode" $) (not (.ingress).enabled) }}
+  {{- include "waggle.ownNode" $ | nindent 2 }}
+  {{- end }}
   selector:
     {{- include "waggle.selector" $ | nindent 4 }}
     app.kubernetes.io/component: node
@@ -60,8 +61,7 @@ metadata:
 spec:
   type: {{ .type }}
   {{- if and (eq .type "ClusterIP") (not .ingress.enabled) }}
-  internalTrafficPolicy: Local
-  publishNotReadyAddresses: true
+  {{- include "waggle.ownNode" $ | nindent 2 }}
   {{- end }}
   {{- if eq .type "LoadBalancer" }}
   externalTrafficPolicy: Local
@@ -75,33 +75,5 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - { name: mirror, port: {{ .port }}, targetPort: mirror }
-{{- if .ingress.enabled }}
----
-apiVersion: networking.k8s.io/v1
-kind: Ingress
-metadata:
-  name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "waggle.labels" $ | nindent 4 }}
-  {{- with .ingress.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  {{- with .ingress.className }}
-  ingressClassName: {{ . }}
-  {{- end }}
-  tls:
-    - hosts: [{{ required "clientService.ingress.host is required: set it to the host name that clients use" .ingress.host | quote }}]
-      secretName: {{ required "clientService.ingress.tlsSecret is required: name a TLS Secret for clientService.ingress.host" .ingress.tlsSecret }}
-  rules:
-    - host: {{ .ingress.host | quote }}
-      http:
-        paths:
-          - path: /
-            pathType: Prefix
-            backend: { service: { name: {{ $name }}, port: { name: mirror } } }
-{{- end }}
 {{- end }}
 {{- end }}

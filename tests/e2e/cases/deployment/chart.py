@@ -118,7 +118,7 @@ def _(_context):
            "  token_file: /etc/waggle/huggingface/token\n" in configurations(manifests)[0], configurations(manifests)[0])
     expect("  warm_directories:\n  - /mnt/models\n" in configurations(manifests)[0], "cluster.warm_directories")
     service = next(text for text in manifests.split("\n---\n") if "name: waggle-huggingface\n" in text)
-    expect("internalTrafficPolicy: Local" in service and "targetPort: huggingface" in service, service)
+    expect("targetPort: huggingface" in service, service)
     for text in ("name: huggingface, containerPort: 30002", "mountPath: /etc/waggle/huggingface, readOnly: true",
                  'mountPath: "/mnt/models" }', 'hostPath: { path: "/mnt/models",',
                  'secretName: "hf", defaultMode: 0400, items: [{ key: "HF_TOKEN", path: token }]'):
@@ -164,7 +164,7 @@ def _(_context):
           upload_expiry: 1d12h
         """) in configurations(manifests)[0], configurations(manifests)[0])
     service = next(text for text in manifests.split("\n---\n") if "name: waggle-objects\n" in text)
-    expect("internalTrafficPolicy: Local" in service and "port: 443, targetPort: objects" in service, service)
+    expect("port: 443, targetPort: objects" in service, service)
     for text in ("name: objects, containerPort: 31006", "mountPath: /etc/waggle/objects, readOnly: true",
                  "ports: [{ port: mirror }, { port: objects }]", "eks.amazonaws.com/role-arn: arn:aws:iam::",
                  'name: "s3-keys", items: [{ key: "access-keys", path: access-keys }]',
@@ -228,7 +228,7 @@ def _(context):
             return file.read().splitlines()
 
     wait_for(lambda: calls().count("warm|--pin|hf:org/gated@v1") > 1, 30, "the failed model is tried again")
-    expect_equal([call for call in calls() if "gated" not in call],
+    expect_equal([call for call in calls() if "hf:org/big" in call],
                  ["warm|--pin|hf:org/big|--include=*.json|--include=it's `a` $HOME/|--exclude=-old/*"], "the other")
     expect_equal(container.stop(), 0, "exit code after SIGTERM")
 

@@ -54,6 +54,8 @@ def _(_context):
         paths = re.findall(r"hostPath: { path: (/etc[^,]*)", platform(name) + platform(name, cleanUp=True))
         expect(all(path.startswith(allowed) for path in paths), f"{name}: {paths}")
     expect("--config=/etc/cri/conf.d/cri.toml" in platform("talos"), "Talos' configuration is checked")
+    for name in ("openshift", "rke2"):
+        expect("type: spc_t" in platform(name) and "type: spc_t" in platform(name, cleanUp=True), f"{name}: the SELinux type")
     expect("securitycontextconstraints" in platform("openshift", "Role"), "OpenShift's SCC")
     expect("WAGGLE_UPSTREAM_CREDENTIAL_PROVIDER_DIR" in platform("eks"), "EKS's credential providers")
 

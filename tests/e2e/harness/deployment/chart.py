@@ -77,6 +77,11 @@ GOOD = {
                                           "loadBalancerSourceRanges": ["192.0.2.0/24"]}},
     "an ingress with TLS": {"clientService": {"enabled": True, "allow": ["10.0.0.0/8"], "ingress": {
         "enabled": True, "className": "nginx", "host": "images.example", "tlsSecret": "images-tls"}}},
+    "an ingress for S3": {"objects": {"accessKeys": {"existingSecret": "s3-keys"}, "domains": ["s3.example"], "service": {
+        "enabled": True, "ingress": {"enabled": True, "className": "nginx", "host": "s3.example", "tlsSecret": "s3-tls"}}}},
+    "Services that lead to other nodes too": {
+        "preferSameNode": True, "nativeSidecars": True, "clientService": {"enabled": True, "allow": ["10.244.0.0/16"]},
+        "huggingface": {"service": {"enabled": True, "allow": ["10.244.0.0/16"]}, "token": {"existingSecret": "hf"}}},
     "metrics": {"monitoring": {"enabled": True, "labels": {"release": "prometheus"}}, "metrics": {"aksAutoDiscovery": True}},
     "artifact streaming": {"overlaybd": {"enabled": True}},
     "artifact streaming, services restarted by hand": {"overlaybd": {"enabled": True, "restart": False}},
@@ -104,5 +109,11 @@ BAD = [
     ({"config": {"clutser": {"name": "x"}}}, "clutser"),
     ({"clientService": {"enabled": True}}, "clientService.allow"),
     ({"clientService": {"enabled": True, "allow": ["10.0.0.0/8"], "ingress": {"enabled": True}}}, "ingress.host"),
+    ({"objects": {"service": {"enabled": True, "ingress": {"enabled": True, "host": "s3.example", "tlsSecret": "tls"}}}},
+     "objects.accessKeys"),
+    ({"objects": {"service": {"ingress": {"enabled": True, "host": "s3.example", "tlsSecret": "tls"}}}}, "objects.accessKeys"),
+    ({"objects": {"accessKeys": {"existingSecret": "keys"}, "service": {
+        "enabled": True, "ingress": {"enabled": True, "host": "s3.example"}}}}, "objects.service.ingress.tlsSecret"),
+    ({"preferSameNode": "auto"}, "preferSameNode"),
     ({"bench": {"enabled": True}}, "bench.image"),
 ]
