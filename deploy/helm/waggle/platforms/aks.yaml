@@ -1,5 +1,9 @@
 # Azure Kubernetes Service. Its containerd reads the default hostsDir.
 metrics: { aksAutoDiscovery: true }
+# `startupTaint` needs a node initialization taint (az aks create --node-init-taints): only AKS's API removes a pool's other taints.
+# The autoscaler knows it by its prefix:
+# startupTaint: startup-taint.cluster-autoscaler.kubernetes.io/waggle
+#
 # For Azure Blob through workload identity:
 # podLabels: { azure.workload.identity/use: "true" }
 # serviceAccount: { annotations: { azure.workload.identity/client-id: CLIENT_ID } }

@@ -5,3 +5,5 @@ credentialProviders:
   binDir: /etc/eks/image-credential-provider
 # For S3 through IRSA. With EKS Pod Identity, set instanceRole: true on the bucket instead.
 # serviceAccount: { annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" } }
+# Cluster Autoscaler knows a startup taint by its prefix:
+# startupTaint: startup-taint.cluster-autoscaler.kubernetes.io/waggle

@@ -7,3 +7,5 @@ credentialProviders:
   binDir: /home/kubernetes/bin
 # Pods on the host's network use the node's service account. For Workload Identity, set hostNetwork: false.
 # objects: { buckets: { weights: { provider: gcs, instanceRole: true } } }
+# Cluster Autoscaler knows a startup taint by its prefix:
+# startupTaint: startup-taint.cluster-autoscaler.kubernetes.io/waggle
