@@ -13,6 +13,7 @@ node:
   data_dir: /var/lib/waggle     # node identity and cache; one daemon per directory (locked)
   zone: ""                      # rack or zone; downloads stay inside it where they can
   stop_timeout: 0s              # the time between SIGTERM and SIGKILL, which running downloads may use; 0s = unknown
+  load_balanced: false          # a TCP load balancer may lead each connection of a remote client to another node
   host_names: []                # further names under which a browser may reach this node's ports
 
 cluster:
@@ -59,6 +60,7 @@ upstream:
 mirror:
   bind: ["127.0.0.1:30000"]     # the OCI registry API, and /blobs for overlaybd, for this node's clients
   allow: []                     # client CIDRs, in addition to loopback and the node's own addresses
+  allow_members: false          # also admit the addresses of the cluster's members
   on_miss: fetch                # fetch: the cluster pulls it once | not_found: answer 404, so that the client falls back to the registry
   access: open                  # open | challenge: the registry must authorize each caller
   default_registry: docker.io   # for requests without ns=
@@ -73,6 +75,7 @@ mirror:
 huggingface:
   bind: ["127.0.0.1:30002"]     # for clients with HF_ENDPOINT=http://127.0.0.1:30002
   allow: []                     # client CIDRs, in addition to loopback and the node's own addresses
+  allow_members: false          # also admit the addresses of the cluster's members
   endpoint: https://huggingface.co
   token_file: ""                # the node's token; it is sent with reads only
   tls_cert: ""                  # PEM; with tls_key, callers from other machines must use https

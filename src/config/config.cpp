@@ -37,6 +37,7 @@ class KeyBinder {
     add("node.labels", text_map(node.labels));
     add("node.host_names", words(node.host_names));
     add("node.stop_timeout", duration(node.stop_timeout));
+    add("node.load_balanced", flag(node.load_balanced));
 
     add("cluster.name", exact_text(cluster.name));
     add("cluster.key_files", paths(cluster.key_files, typed_));
@@ -85,6 +86,7 @@ class KeyBinder {
   void add_mirror(Config::Mirror& mirror) {
     add("mirror.bind", words(mirror.bind));
     add("mirror.allow", words(mirror.allow));
+    add("mirror.allow_members", flag(mirror.allow_members));
     add("mirror.on_miss", choice(mirror.on_miss, {"fetch", "not_found"}));
     add("mirror.access", choice(mirror.access, {"open", "challenge"}));
     add("mirror.default_registry", text(mirror.default_registry));
@@ -103,6 +105,7 @@ class KeyBinder {
   void add_huggingface(Config::HuggingFace& huggingface) {
     add("huggingface.bind", words(huggingface.bind));
     add("huggingface.allow", words(huggingface.allow));
+    add("huggingface.allow_members", flag(huggingface.allow_members));
     add("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
     add("huggingface.endpoint", text(huggingface.endpoint));
     add("huggingface.token_file", path(huggingface.token_file, typed_));

@@ -71,6 +71,7 @@ struct Config {
     std::map<std::string, std::string> labels;
     std::vector<std::string> host_names;
     Duration stop_timeout{};  ///< 0: unknown
+    bool load_balanced = false;
   } node;
   struct Cluster {
     std::string name = "waggle";
@@ -113,6 +114,7 @@ struct Config {
   struct Mirror : TlsListener {
     Mirror() : TlsListener{"mirror", "the registry mirror", {"127.0.0.1:30000"}} {}
     std::vector<std::string> allow;
+    bool allow_members = false;
     std::string on_miss = "fetch";
     std::string access = "open";
     std::string default_registry = "docker.io";
@@ -133,6 +135,7 @@ struct Config {
     std::string endpoint = "https://huggingface.co";
     std::string token_file;
     std::vector<std::string> allow;
+    bool allow_members = false;
     Duration revalidate = std::chrono::seconds(5);
     bool xet = true;
     std::vector<std::string> xet_hosts;

@@ -40,8 +40,10 @@ Authorization header_value(std::string text) {
 }
 
 Authorization hub_authorization(const Strings& secrets) {
-  const mirror::ParsedToken parsed = mirror::parse_token(value_in(secrets, "HF_TOKEN"));
-  if (!parsed.problem.empty()) return FileError{"HF_TOKEN in the secret: " + parsed.problem};
+  const char* key = secrets.contains("HF_TOKEN") ? "HF_TOKEN" : "token";
+  const mirror::ParsedToken parsed = mirror::parse_token(value_in(secrets, key));
+  if (!parsed.problem.empty())
+    return FileError{std::string(key) + " in the secret: " + parsed.problem};
   return header_value(parsed.token.empty() ? "" : "Bearer " + parsed.token);
 }
 

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "content/segments/shared_objects_driver.hpp"
+#include "node/access/member_clients_driver.hpp"
 #include "node/activity/activity_driver.hpp"
 #include "node/blobs/blob_writers_driver.hpp"
 #include "node/content_commands_driver.hpp"
@@ -120,21 +121,30 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity, c
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
   if (shared != nullptr && config.transfer.early_bytes != "own")
     content_->keep_ranges_in(shared->ranges());
+  std::optional<SecretKey> token_secret;
+  if (config.node.load_balanced) token_secret = keys.front().derive("mirror-tokens-1");
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
       MirrorServer::Deps{*content_, *names_, *lookups_, *upstream_, *approvals_, *storage_names_,
-                         metrics_, activity(), identity, worker_count(), shared},
+                         metrics_, activity(), identity, worker_count(), shared, token_secret},
       std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count(),
                       shared, keys, payload_->readers(), config.node.data_dir,
-                      config.transfer.early_bytes == "own"});
+                      config.transfer.early_bytes == "own", config.node.load_balanced});
+  if (config.mirror.allow_members) allow_members(server());
+  if (config.huggingface.allow_members) allow_members(hub_->server());
   const ObjectTableDriver::Deps table{config,  core_,     *content_, *payload_,
                                       *local_, *writers_, files_};
   objects_ = std::make_unique<ObjectServer>(
       executor_, ObjectServer::Deps{config_, table, *shared_, *upstream_, metrics_, activity(),
                                     *names_, worker_count()});
+}
+
+void ContentPath::allow_members(mirror::HttpServer& server) {
+  if (!member_clients_) member_clients_ = std::make_unique<MemberClients>(executor_, core_);
+  server.allow_also([this](const Endpoint& client) { return member_clients_->contains(client); });
 }
 
 void ContentPath::open_shared_objects(const TransferLimits& limits) {
@@ -227,6 +237,13 @@ std::map<Digest, std::set<std::string>> ContentPath::names() const {
 }
 
 std::string ContentPath::place_of(const Digest& digest) const { return content_->place_of(digest); }
+
+void ContentPath::shed_balanced_clients() {
+  const auto candidates = core_.distributor().gossip().registrar_candidates();
+  if (!config_.config.node.load_balanced || candidates.size() < 2) return;
+  for (mirror::HttpServer* port : {&server(), &hub_->server(), &objects_->server()})
+    port->shed_remote_clients();
+}
 
 void ContentPath::refuse_new_downloads() { content_->set_draining(); }
 

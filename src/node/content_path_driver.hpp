@@ -56,6 +56,7 @@ class DataStore;
 class FetchDriver;
 class HubServer;
 class LocalBlobs;
+class MemberClients;
 class MirrorServer;
 class NameDoubts;
 class NameTable;
@@ -114,6 +115,8 @@ class ContentPath {
   /// See ContentDriver::place_of().
   [[nodiscard]] std::string place_of(const Digest& digest) const;
 
+  /// With node.load_balanced, and if another member can serve them, makes remote clients reconnect.
+  void shed_balanced_clients();
   void refuse_new_downloads();
   /// The number of clients that are receiving a blob.
   [[nodiscard]] std::size_t open_readers() const;
@@ -129,6 +132,7 @@ class ContentPath {
   void open_upstream();
   void open_access();
   void open_names();
+  void allow_members(mirror::HttpServer& server);
   void open_shared_objects(const TransferLimits& limits);
 
   boost::asio::any_io_executor executor_;
@@ -157,6 +161,7 @@ class ContentPath {
   std::unique_ptr<NameDoubts> name_doubts_;
   std::unique_ptr<ClusterRecords> records_;
   std::unique_ptr<mirror::SharedObjects> shared_;
+  std::unique_ptr<MemberClients> member_clients_;  ///< null unless a port allows members
   std::unique_ptr<MirrorServer> mirror_;
   std::unique_ptr<HubServer> hub_;
   std::unique_ptr<ObjectServer> objects_;

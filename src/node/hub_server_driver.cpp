@@ -41,7 +41,7 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
       xet_({executor, deps.readers, deps.store, deps.lookups, deps.data_dir + "/xet-early"},
            client_, unhashed_,
            {config.xet, config.access == "challenge", config.xet_hosts, deps.keys,
-            deps.awaits_proof}),
+            deps.awaits_proof, deps.is_load_balanced}),
       handler_({deps.store, client_, unhashed_, xet_},
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();

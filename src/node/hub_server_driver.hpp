@@ -32,7 +32,8 @@ class HubServer {
     const KeyRing& keys;
     boost::asio::any_io_executor readers;  ///< threads that may wait for a file
     std::string data_dir;
-    bool awaits_proof = false;  ///< transfer.early_bytes is `own`
+    bool awaits_proof = false;      ///< transfer.early_bytes is `own`
+    bool is_load_balanced = false;  ///< node.load_balanced
   };
 
   /// The server does not listen yet.

@@ -156,6 +156,7 @@ asio::awaitable<void> Lifecycle::shut_down() {
   logger(LogModule::node).info("draining: finishing running responses before shutdown");
   notify_service_manager("STOPPING=1");
   if (plan_.finishes_readers) {
+    content_.shed_balanced_clients();
     co_await finish_downloads();
     content_.refuse_new_downloads();
   } else {

@@ -38,6 +38,7 @@ class MirrorServer {
     const Identity& identity;
     std::size_t workers = 1;                  ///< transfer.threads in effect
     mirror::SharedObjects* shared = nullptr;  ///< see mirror::BlobsConfig
+    std::optional<SecretKey> token_secret{};  ///< see mirror::OciConfig
   };
 
   /// The server does not listen yet. @param livez  answers /livez

@@ -561,7 +561,8 @@ void HttpConnection::begin(HttpResponseHead head) {
   chunked_ = !head.content_length && !empty_status;
   remaining_ = head.content_length.value_or(0);
   if (has_unread_body() || (chunked_ && request.is_http_1_0)) keep_alive_ = false;
-  if (is_ending()) keep_alive_ = false;
+  const bool is_remote = request.client && !request.client->is_loopback();
+  if (is_ending() || (shared_->sheds_remote_clients && is_remote)) keep_alive_ = false;
   const auto reason = http::obsolete_reason(static_cast<http::status>(head.status));
   // botocore misreads the next response on a connection if it got no 100 for an empty body.
   const bool owes_continue = std::exchange(expects_continue_, false) && keep_alive_;

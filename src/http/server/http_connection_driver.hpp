@@ -26,6 +26,7 @@ struct HttpServerShared {
   std::unique_ptr<FileLanes> lanes;    ///< null: there are none
   std::unique_ptr<TlsTerminator> tls;  ///< null without a certificate
   bool stopping = false;
+  bool sheds_remote_clients = false;
   std::function<void()> on_finished;       ///< see HttpServer::resume()
   std::optional<TimePoint> last_response;  ///< see HttpServer::idle_time()
   std::uint64_t request_counter = 0;

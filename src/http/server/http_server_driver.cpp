@@ -175,6 +175,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
   asio::any_io_executor executor;
   std::shared_ptr<HttpServerShared> shared = std::make_shared<HttpServerShared>();
   std::vector<Cidr> allow;
+  std::function<bool(const Endpoint&)> is_also_allowed;
   error_code config_error;
   std::vector<std::shared_ptr<Acceptor>> acceptors;
   std::vector<Endpoint> endpoints;
@@ -286,8 +287,8 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
     if (!client || shared->config.allow_all || client->is_loopback()) return true;
     // A process of this machine that dials one of its addresses is seen with that same address.
     if (local && local->address == client->address) return true;
-    return std::any_of(allow.begin(), allow.end(),
-                       [&](const Cidr& block) { return block.contains(*client); });
+    return std::ranges::any_of(allow, [&](const Cidr& block) { return block.contains(*client); }) ||
+           (is_also_allowed && is_also_allowed(*client));
   }
 
   void stop_accepting() {
@@ -345,6 +346,10 @@ void HttpServer::set_host_names(std::vector<std::string> names) {
   impl_->shared->config.browsers.host_names = std::move(names);
 }
 
+void HttpServer::allow_also(std::function<bool(const Endpoint&)> is_allowed) {
+  impl_->is_also_allowed = std::move(is_allowed);
+}
+
 void HttpServer::reread_certificate() {
   if (const auto& certificate = impl_->shared->config.certificate) certificate->reread();
 }
@@ -371,6 +376,11 @@ Result<void> HttpServer::listen_unix(const std::string& path, unsigned mode) {
 Result<void> HttpServer::adopt(int descriptor) {
   if (impl_->config_error) return impl_->config_error;
   return impl_->accept_on(descriptor);
+}
+
+void HttpServer::shed_remote_clients() {
+  impl_->shared->sheds_remote_clients = true;
+  if (impl_->shared->lanes) impl_->shared->lanes->recall();
 }
 
 void HttpServer::pause() {

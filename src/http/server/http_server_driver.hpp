@@ -175,6 +175,8 @@ class HttpServer {
 
   /// Replaces BrowserPolicy::host_names.
   void set_host_names(std::vector<std::string> names);
+  /// Also admits the clients for which `is_allowed` is true when they connect.
+  void allow_also(std::function<bool(const Endpoint&)> is_allowed);
   /// The next TLS connection reads the certificate's files again.
   void reread_certificate();
 
@@ -186,6 +188,10 @@ class HttpServer {
   /// Takes over, and owns from now on, a socket that already listens (socket activation); TCP or
   /// unix.
   Result<void> adopt(int descriptor);
+
+  /// From now on, each response to a client off loopback ends its connection, so that a load
+  /// balancer can lead the next request to another node. Idle connections stay open.
+  void shed_remote_clients();
 
   /// Leaves new connections in the listeners' backlog, and retires the open ones: each ends with
   /// the first response that can announce it, or after config.first_request without a request.

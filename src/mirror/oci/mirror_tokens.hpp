@@ -22,7 +22,7 @@ class MirrorTokens {
   /// @param authorization  may be empty @pre no name has a blank or a line end
   [[nodiscard]] std::string seal(std::chrono::sys_seconds now, std::string_view authorization,
                                  std::span<const std::string> names, RandomSource& random) const;
-  /// The Authorization value in a token. Empty if the token has expired, is another node's, or is
+  /// The Authorization value in a token. Empty if the token has expired, has another key, or is
   /// not for `name`.
   [[nodiscard]] std::string open(std::chrono::sys_seconds now, std::string_view token,
                                  std::string_view name) const;

@@ -608,7 +608,7 @@ OciHandler::OciHandler(content::BlobStore& store, Registries& registries,
     : store_(store),
       registries_(registries),
       config_(std::move(config)),
-      tokens_(derived_key(config_.secret, "waggle mirror tokens")),
+      tokens_(derived_key(config_.token_secret.value_or(config_.secret), "waggle mirror tokens")),
       owners_(lookups, derived_key(config_.secret, "waggle login owners"), config_.login_registry) {
 }
 

@@ -12,6 +12,7 @@
 #include "mirror/oci/registries.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,8 @@ struct OciConfig {
   /// Where the server listens; may be empty.
   std::function<std::vector<Endpoint>()> listeners{};
   std::string login_registry{};  ///< `mirror.login_registry`
+  /// If set, tokens are sealed with it instead of `secret`, and hold on all nodes that have it.
+  std::optional<SecretKey> token_secret{};
 };
 
 /// Handles GET and HEAD below /v2/. If the cluster cannot deliver, a client with a fallback gets a

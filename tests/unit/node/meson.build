@@ -1,4 +1,5 @@
 unit_programs += {'node': {'sources': files(
+  'access/member_addresses_test.cpp',
   'access/provenance_test.cpp',
   'activity/activity_test.cpp',
   'blobs/checked_reader_test.cpp',

@@ -116,7 +116,7 @@ class XetStore::Exchange final : private HubReply {
     if (caller_.is_clients) grant_.authorization = caller_.authorization;
     grant_.needs_node_token = !caller_.is_clients && !caller_.authorization.empty();
     grant_.issued_ms = unix_now_ms();
-    if (!offer.is_proxied) grant_.home = xet_.store_.holder_name();
+    if (!offer.may_spread) grant_.home = xet_.store_.holder_name();
     grant_.store_url = offer.url + std::string(xet_store_path);
     const std::string token = seal();
     const std::uint64_t expiry = (grant_.issued_ms + XetGrant::lifetime_ms) / 1000;
@@ -321,7 +321,9 @@ XetOffer XetStore::possible_offer(const HttpRequest& request, const HubHandlerCo
       !address.is_guess || (is_forwarded_port(host) && !address.is_proxied && !request.is_http_1_0);
   if (!is_listed && (!is_certain || (uses_hf_xet && address.origin.starts_with("https"))))
     return {};
-  return {address.url(), address.is_proxied, is_outage, uses_hf_xet ? gainful_bytes_min : 1};
+  const bool is_remote = request.client && !request.client->is_loopback();
+  const bool may_spread = address.is_proxied || (settings_.is_load_balanced && is_remote);
+  return {address.url(), may_spread, is_outage, uses_hf_xet ? gainful_bytes_min : 1};
 }
 
 bool XetStore::covers(const XetOffer& offer, const std::string& sha256, std::uint64_t size) const {
@@ -331,7 +333,7 @@ bool XetStore::covers(const XetOffer& offer, const std::string& sha256, std::uin
   if (size < offer.file_bytes_min) return false;
   // No term could leave before the proof. Any repository may claim a sha256, so the choice would
   // tell whether another's file is cached.
-  if (offer.is_proxied || settings_.awaits_proof || !store_.can_store())
+  if (offer.may_spread || settings_.awaits_proof || !store_.can_store())
     return !settings_.hides_cache && terms_.is_local(*digest);
   // hf_xet would repeat its requests for minutes before it fails.
   return !offer.is_outage || store_.is_available(*digest);

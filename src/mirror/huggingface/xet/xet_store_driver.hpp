@@ -16,7 +16,7 @@ namespace waggle::mirror {
 /// For which files one client should use the store.
 struct XetOffer {
   std::string url;          ///< of the Hub port as the client reaches it; empty: for none
-  bool is_proxied = false;  ///< its requests may reach several nodes
+  bool may_spread = false;  ///< its requests may reach several nodes
   bool is_outage = false;
   std::uint64_t file_bytes_min = 1;
 };
@@ -32,7 +32,8 @@ class XetStore {
     bool hides_cache = false;            ///< huggingface.access is `challenge`
     std::vector<std::string> xet_hosts;  ///< huggingface.xet_hosts
     const KeyRing& keys;
-    bool awaits_proof = false;  ///< transfer.early_bytes is `own`
+    bool awaits_proof = false;      ///< transfer.early_bytes is `own`
+    bool is_load_balanced = false;  ///< node.load_balanced
   };
 
   /// @param hub, unhashed  must outlive the object

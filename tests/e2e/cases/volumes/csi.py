@@ -89,6 +89,8 @@ def _(context):
     driver, pod = CsiDriver(context.scratch, node), context.scratch.dir("pod")
     expect_equal(driver.publish(f"{pod}/a", SOURCE, {"HF_TOKEN": "hf_pod\n"}), (OK, ""), "the answer with the token")
     expect_equal((hashes_in(f"{pod}/a"), hub.file_bytes()), (hashes_of(repo), repo.size()), "the files, and the Hub's bytes")
+    expect_equal(driver.publish(f"{pod}/d", SOURCE, {"token": "hf_pod"}), (OK, ""), "the answer with the chart's key")
+    expect_refused(driver.publish(f"{pod}/b", SOURCE, {"token": "hf_pod", "HF_TOKEN": "hf_stranger"}), "restricted", f"{pod}/b")
     expect_refused(driver.publish(f"{pod}/b", SOURCE), "HF_TOKEN", f"{pod}/b")
     expect_refused(driver.publish(f"{pod}/b", SOURCE, {"HF_TOKEN": "hf_stranger"}), "restricted", f"{pod}/b")
     hub.stop()
