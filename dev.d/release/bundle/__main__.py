@@ -5,6 +5,7 @@ Prints the oldest glibc that they run on, and the third-party components, as JSO
 import json
 import re
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -17,9 +18,16 @@ LIBRARIES = "usr/lib/waggle"
 HEADER_LIBRARIES = ("CLI/CLI.hpp", "nlohmann/json.hpp", "toml++/toml.h", "msgpack.hpp", "boost/asio.hpp")
 
 
+def loader_directories() -> list[Path]:
+    """Those of the dynamic loader's cache that have a C++ runtime, in its order. A newer compiler's comes before Debian's."""
+    listed = subprocess.run(["/sbin/ldconfig", "-p"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    return [Path(directory) for directory in re.findall(r"\(libc6,.*=> (.*)/libstdc\+\+\.so\.6$", listed, re.M)]
+
+
 def find_libraries(programs: list[Elf]) -> dict[str, Elf]:
     directories = [
         *(entry for program in programs for entry in program.search_path),
+        *loader_directories(),
         Path(f"/usr/lib/{programs[0].cpu}-linux-gnu"),
     ]
     found: dict[str, Elf] = {}

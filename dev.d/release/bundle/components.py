@@ -36,6 +36,8 @@ def conda_packages(prefix: Path) -> Iterator[Component]:
         record = json.loads(path.read_text())
         name, version, source = record["name"], record["version"], Path(record["link"]["source"])
         notices = sorted(file for file in source.glob("*/licenses/**/*") if file.is_file())
+        if not notices:  # without the package cache, only those that the package has installed are left
+            notices = sorted(prefix / file for file in record["files"] if file.startswith("share/licenses/"))
         if name == "pugixml":  # its package has only a README, which refers to a missing file
             notices = [prefix / "include/pugiconfig.hpp"]
         yield Component(

@@ -45,6 +45,8 @@ class Elf:
 
 def replace_prefix(path: Path, old: str, new: str) -> None:
     """Changes the C strings of a file in place, as conda does when it installs one."""
+    if old.encode() not in path.read_bytes():
+        return
     assert len(new) <= len(old)
     path.write_bytes(
         re.sub(
