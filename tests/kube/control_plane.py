@@ -42,8 +42,8 @@ class ControlPlane:
         return self._path(name)
 
     def start(self, nodes=()):
-        """`nodes` may register; returns when the API answers."""
-        users = ["admin,admin,1,system:masters",
+        """`nodes` may register; returns when the API answers. The token `installer` has no rights until a case gives some."""
+        users = ["admin,admin,1,system:masters", "installer,installer,2",
                  *(f"node-{name},system:node:{name},{name},system:nodes" for name in nodes)]
         self._write("tokens.csv", "".join(line + "\n" for line in users))
         subprocess.run(["openssl", "genrsa", "-out", self._path("sa.key"), "2048"], check=True, capture_output=True)

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import pathlib
 import threading
 
 from flow import NODES, start_cluster, values
@@ -19,7 +20,8 @@ from lab import NET, pull
 
 
 def rolled_out(control):
-    control.kubectl("-n", "waggle", "rollout", "status", "daemonset/waggle", "--timeout=300s")
+    """The guide's command, for the DaemonSets of all roles."""
+    control.kubectl("-n", "waggle", "rollout", "status", "daemonset", "-l", "app.kubernetes.io/component=node", "--timeout=300s")
 
 
 class Puller:
@@ -130,11 +132,33 @@ def _(context):
             expect(file.read() == weights, f"the weights on {node.name}")
     print(f"  the Hub sent {hub.file_bytes() / repo.size():.3f} times the model")
 
-    # The lab has no kube-proxy, so the Service's endpoints are asked directly, from another host.
-    [endpoints] = json.loads(control.kubectl("-n", "waggle", "get", "endpointslices", "-o", "json", "-l",
-                                             "kubernetes.io/service-name=waggle-huggingface"))["items"]
-    expect_equal(len(endpoints["endpoints"]), NODES, "endpoints of the Service")
-    for endpoint in endpoints["endpoints"]:
-        mirror = f"http://{endpoint['addresses'][0]}:{endpoints['ports'][0]['port']}"
-        with lab.control_host.inside():
-            expect(http_get(file_url(mirror, repo, "model.safetensors")).body == weights, f"the weights at {mirror}")
+    [service] = control.get("services", "-n", "waggle", "--field-selector", "metadata.name=waggle-huggingface")
+    for node in nodes:
+        with node.host.inside():
+            answer = http_get(file_url(f"http://{service['spec']['clusterIP']}", repo, "model.safetensors"))
+        expect(answer.body == weights, f"the weights through the Service on {node.name}")
+
+
+@case("the guide's clean-up waits for the nodes of a role, and removes the directories that kubelet has made")
+def _(context):
+    _, control, nodes = start_cluster(context)
+    control.kubectl("label", "nodes", "--all", "waggle/role=gpu")
+    own_certificate = pathlib.Path(nodes[0].path("/etc/docker/certs.d/registry.example/ca.crt"))
+    own_certificate.parent.mkdir(parents=True)
+    own_certificate.touch()
+    control.helm("install", "waggle", CHART, "-n", "waggle", "--create-namespace", "--values", "-",
+                 "--set", "csi.enabled=true,roles.gpu.cache.maxBytes=1GiB", input=values())
+    rolled_out(control)
+    expect("alive" in control.kubectl("-n", "waggle", "exec", "service/waggle-peers", "--", "waggle", "members"), "members")
+    made = ["/var/lib/waggle", "/etc/docker/certs.d", "/var/lib/kubelet/plugins/csi.waggle.dev",
+            "/var/lib/kubelet/plugins_registry/csi.waggle.dev-reg.sock"]
+
+    def existing():
+        return [[path for path in made if os.path.exists(node.path(path))] for node in nodes]
+
+    wait_for(lambda: existing() == [made] * NODES, 60, "the nodes have waggle's files", every=0.5)
+    control.helm("upgrade", "waggle", CHART, "-n", "waggle", "--reuse-values", "--set", "cleanUp=true")
+    rolled_out(control)
+    control.helm("uninstall", "waggle", "-n", "waggle", "--wait", "--cascade=foreground")
+    expect_equal(existing(), [["/etc/docker/certs.d"], [], []], "what is left on each node")
+    expect(own_certificate.exists(), "the node's own certificate is gone")

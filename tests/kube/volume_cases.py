@@ -46,12 +46,17 @@ def reader_pod(name, node, secret, source="hf:org/model", sub_path=""):
         "volumes": [{"name": "model", "csi": volume}]}})
 
 
-def model_directory(control, node, pod):
-    """The path on the node of what the pod's container sees at /model."""
+def container_pid(control, node, pod):
+    """As the node sees it."""
     [status] = control.get("pod", pod)["status"]["containerStatuses"]
     expect_equal(status["restartCount"], 0, f"restarts of {pod}")
     [pid] = [line.split()[1] for line in node.ctr("tasks", "ls").splitlines() if line.split()[0] in status["containerID"]]
-    return f"/proc/{pid}/root/model"
+    return pid
+
+
+def model_directory(control, node, pod):
+    """The path on the node of what the pod's container sees at /model."""
+    return f"/proc/{container_pid(control, node, pod)}/root/model"
 
 
 def events(control, pod):
