@@ -1,6 +1,7 @@
-"""A client that repeats one task until it is killed: `client_loop.py hub|s3 NAME`. It prints "ok" or "failed: CAUSE" for each run.
+"""A client that repeats one task until it is killed: `client_loop.py hub|s3 NAME`.
 
-It runs in the Python of that client, and gets its endpoint and credentials from the usual variables."""
+It prints "ok" or "failed: CAUSE" for each run. It runs in the Python of that client, and gets its endpoint and credentials
+from the usual variables."""
 
 import hashlib
 import io

@@ -70,7 +70,7 @@ def _(context):
 
 
 def release_image(scratch):
-    """A docker archive with the release's programs under its chart's tag. The CSI driver is today's, since no release build has one."""
+    """A docker archive with the release's programs under its chart's tag, and today's CSI driver: release.sh builds none."""
     home = scratch.dir("release-image")
     programs = pathlib.Path(scratch.dir("release-image", "programs"))
     built = subprocess.run([f"{ROOT}/dev.d/release/release.sh", RELEASE], check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -114,7 +114,8 @@ def _(context):
     control.kubectl("label", "node", "n3", "waggle/role=gpu")
     own = pathlib.Path(old, "own.json")
     own.write_text(json.dumps(merged(json.loads(values()), {
-        **serving_values(control, hub, "token"), "preload": ["hf:org/model"], "roles": {"gpu": {"cache": {"maxBytes": "1GiB"}}}})))
+        **serving_values(control, hub, "token"), "preload": ["hf:org/model"],
+        "roles": {"gpu": {"cache": {"maxBytes": "1GiB"}}}})))
     installer, all_values = limit_installer(control), ["--values", os.path.join(old, "values.yaml"), "--values", own]
     control.helm("install", "waggle", old, *installer, *all_values)
     rolled_out(control)
@@ -141,8 +142,8 @@ def _(context):
         expect(not any(RELEASE_VERSION in said for said in waggle("--version")), "a pod still runs the release")
         for name in ("waggle", "waggle-huggingface", "waggle-objects"):
             spec = control.get("service", name, "-n", "waggle")["spec"]
-            expect_equal([spec.get(field) for field in ("trafficDistribution", "internalTrafficPolicy", "publishNotReadyAddresses")],
-                         ["PreferSameNode", "Cluster", None], f"the Service {name}")
+            fields = ("trafficDistribution", "internalTrafficPolicy", "publishNotReadyAddresses")
+            expect_equal([spec.get(field) for field in fields], ["PreferSameNode", "Cluster", None], f"the Service {name}")
         expect_equal(client.status(file_url(HUB_SERVICE, repo, WEIGHTS), "hf_pod"), 200, "a pod's download")
         expect_equal(status_on_loopback(nodes[2], 30002, file_url("", repo, WEIGHTS)), 200, "a download with the nodes' token")
     control.helm("test", "waggle", *installer)

@@ -52,8 +52,8 @@ def _(_context):
         for pods in rendered("DaemonSet", {"csi": {"enabled": True}, "roles": {"gpu": {}}, **values}, "--kube-version", version):
             lists = pods.partition("\n      volumes:")[0].split("\n      containers:")
             first, main = (re.findall(r"^        - name: (.*)", text, re.M) for text in lists)
-            expect_equal((first, main), (["data-dir", "containerd", *sidecars * is_native], ["waggled", *sidecars * (not is_native)]),
-                         f"containers on {version} with {values}")
+            expect_equal(first, ["data-dir", "containerd", *sidecars * is_native], f"init containers on {version} with {values}")
+            expect_equal(main, ["waggled", *sidecars * (not is_native)], f"containers on {version} with {values}")
             expect_equal(pods.count("restartPolicy: Always"), 2 * is_native, "containers that keep running")
 
 
