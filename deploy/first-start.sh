@@ -6,6 +6,7 @@ set -e
 here=$(dirname "$0")
 PATH=$here/../../bin:$PATH
 systemd-sysusers waggle.conf
+"$here/adapt-unit" || true
 if [ -e "$here/waggle.yaml" ] && [ ! -e /etc/waggle/waggle.yaml ]; then
   install -D -m 644 "$here/waggle.yaml" /etc/waggle/waggle.yaml
 fi

@@ -11,6 +11,7 @@ configure_file(input: 'systemd/waggled.service', output: 'waggled.service', capt
 configure_file(input: 'systemd/waggled-containerd.service', output: 'waggled-containerd.service', capture: true,
   command: [sed, 's,/usr/lib/waggle,' + prefix / 'lib/waggle,', '@INPUT@'], install: true, install_dir: unit_dir)
 install_data('systemd/bind-store.sh', rename: 'bind-store', install_dir: prefix / 'lib/waggle', install_mode: 'rwxr-xr-x')
+install_data('systemd/adapt-unit.sh', rename: 'adapt-unit', install_dir: prefix / 'lib/waggle', install_mode: 'rwxr-xr-x')
 install_data('systemd/waggled.socket', install_dir: unit_dir)
 install_data('systemd/waggle.sysctl', rename: '50-waggle.conf', install_dir: prefix / 'lib/sysctl.d')
 install_data('systemd/waggle.sysusers', rename: 'waggle.conf', install_dir: prefix / 'lib/sysusers.d')

@@ -7,6 +7,7 @@ if [ "$1" = 1 ]; then
   /usr/lib/waggle/first-start
   systemctl enable --quiet waggled.socket waggled.service || true
 fi
+/usr/lib/waggle/adapt-unit || true
 # The socket stays open during an upgrade: clients that connect meanwhile are served by the new daemon.
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true

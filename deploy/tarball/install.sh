@@ -28,6 +28,7 @@ if [ ! -e /usr/lib/waggle/uninstall.sh ] || ! getent passwd waggle >/dev/null; t
   /usr/lib/waggle/first-start
   systemctl enable --quiet waggled.socket waggled.service || true
 fi
+/usr/lib/waggle/adapt-unit || true
 install -m 755 uninstall.sh /usr/lib/waggle/uninstall.sh
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload

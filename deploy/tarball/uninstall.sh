@@ -31,6 +31,8 @@ waggle registries revert >/dev/null || true
 waggle overlaybd revert >/dev/null || true
 if [ -d /run/systemd/system ]; then systemctl disable --quiet --now waggled.socket waggled.service; fi
 rm -f /etc/systemd/system/*.wants/waggled.socket /etc/systemd/system/*.wants/waggled.service
+rm -f /etc/systemd/system/waggled.service.d/10-no-user-namespaces.conf
+rmdir /etc/systemd/system/waggled.service.d 2>/dev/null || true
 rm -rf /run/waggle
 kept=$(undrained)
 if [ -n "$kept" ] && [ "${WAGGLE_DELETE_OBJECTS:-}" != 1 ]; then

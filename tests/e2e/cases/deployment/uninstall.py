@@ -183,6 +183,39 @@ def _(context):
         expect_equal(set(root.run("ls", "/usr/bin", "/usr/lib/waggle").split()) & {"libold.so", "waggled"}, {left}, "files")
 
 
+@case("where user namespaces are forbidden, each installer turns PrivateUsers off, and each removal undoes that")
+def _(context):
+    drop_in = "/etc/systemd/system/waggled.service.d/10-no-user-namespaces.conf"
+    root = Root(context.scratch, CACHE)
+    scripts = {"first-start": "first-start.sh", "adapt-unit": "systemd/adapt-unit.sh", "postinst": "debian/waggle.postinst",
+               "postrm": "debian/waggle.postrm", "post": "rpm/post.sh", "postun": "rpm/postun.sh",
+               "install.sh": "tarball/install.sh", "uninstall.sh": "tarball/uninstall.sh"}
+    for name, source in scripts.items():
+        place = "usr/lib/waggle/" * (name in ("first-start", "adapt-unit"))
+        root.write(f"/tmp/tarball/{place}{name}", (DEPLOY / source).read_text(), 0o755)
+    for name in ("/opt/bin/systemctl", "/usr/bin/systemd-sysusers", "/opt/bin/deb-systemd-helper",
+                 "/tmp/tarball/usr/bin/waggled"):
+        root.write(name, "#!/bin/sh\n", 0o755)
+    root.write("/tmp/tarball/waggle.yaml", "{}\n")
+    root.write("/tmp/tarball/usr/lib/waggle/files", "/usr/lib/waggle/files\n")
+
+    def is_off_after(command, limit):
+        """The limit is a file over the kernel's own, in the mount namespace of this one command."""
+        root.write("/tmp/limit", f"{limit}\n")
+        root.run("sh", "-ec", f"mount --bind /tmp/limit /proc/sys/user/max_user_namespaces; cd /tmp/tarball; {command}")
+        return root.path(drop_in).exists() and root.path(drop_in).read_text().endswith("[Service]\nPrivateUsers=no\n")
+
+    for command in ("./install.sh", "./postinst configure", "./postinst configure 0.5.0", "./post 1", "./post 2",
+                    "/usr/lib/waggle/first-start"):
+        expect_equal([is_off_after(command, limit) for limit in (0, 0, 1000)], [True, True, False], command)
+    for name, value, is_off in (("/etc/sysctl.d/50-stig.conf", 0, True), ("/usr/lib/sysctl.d/50-stig.conf", 9, True),
+                                ("/usr/lib/sysctl.d/60-containers.conf", 9, False), ("/etc/sysctl.conf", 0, True)):
+        root.write(name, f"# user.max_user_namespaces = 1\nuser.max_user_namespaces = {value}\n")
+        expect_equal(is_off_after("./install.sh", 1000), is_off, f"with {name}, which applies at the next boot")
+    for command in ("./postun 0", "./postrm purge", "./uninstall.sh"):
+        expect_equal([is_off_after(step, 0) for step in ("./install.sh", "./postun 1", command)], [True, True, False], command)
+
+
 def play(root, playbook, code=0, **variables):
     """Runs a playbook of deploy/ansible inside `root`, against `root`."""
     shutil.copytree(DEPLOY / "ansible", root.path("/tmp/ansible"), dirs_exist_ok=True)
