@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/text.hpp"
+#include "http/auth/identity_variables.hpp"
 #include "http/error.hpp"
 
 #include <fcntl.h>
@@ -40,6 +41,26 @@ std::optional<Pipe> make_pipe() {
   return Pipe{Descriptor(ends[0]), Descriptor(ends[1])};
 }
 
+std::vector<std::string> own_environment() {
+  std::vector<std::string> entries;
+  for (char** entry = environ; *entry != nullptr; ++entry) entries.emplace_back(*entry);
+  return entries;
+}
+
+/// Under kubelet a provider has the machine's identity. The daemon's own is meant for its buckets.
+std::vector<std::string> environment_of(const CredentialProvider& provider) {
+  std::vector<std::string> entries = provider.environment;
+  for (std::string& own : own_environment()) {
+    const std::string name = own.substr(0, own.find('='));
+    const auto replaces_it = [&name](const std::string& set) {
+      return set.starts_with(name + "=");
+    };
+    if (!is_identity_variable(name) && std::ranges::none_of(entries, replaces_it))
+      entries.push_back(std::move(own));
+  }
+  return entries;
+}
+
 /// The child's pid, or nullopt when there is no such program.
 std::optional<pid_t> start(std::vector<std::string> command, std::vector<std::string> environment,
                            const Pipe& input, const Pipe& output) {
@@ -63,13 +84,6 @@ std::optional<pid_t> start(std::vector<std::string> command, std::vector<std::st
     std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
     return pointers;
   };
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string_view own = *entry;
-    const auto replaces_it = [own](const std::string& set) {
-      return set.starts_with(own.substr(0, own.find('=') + 1));
-    };
-    if (std::ranges::none_of(environment, replaces_it)) environment.emplace_back(own);
-  }
   pid_t child = 0;
   const int failed = ::posix_spawnp(&child, command.front().c_str(), &actions, nullptr,
                                     pointers_to(command).data(), pointers_to(environment).data());
@@ -139,9 +153,10 @@ Result<Credential> ask_credential_helper(const std::string& helper, const std::s
     return c == '-' || c == '_' ||
            (is_token_char(c) && std::isalnum(static_cast<unsigned char>(c)) != 0);
   });
-  const auto answer = is_name ? run_login_program({"docker-credential-" + helper, "get"}, {},
-                                                  server_name(registry) + "\n", time_max)
-                              : std::nullopt;
+  const auto answer =
+      is_name ? run_login_program({"docker-credential-" + helper, "get"}, own_environment(),
+                                  server_name(registry) + "\n", time_max)
+              : std::nullopt;
   if (!answer) return MirrorError::no_credential;
   return parse_helper_answer(*answer);
 }
@@ -154,7 +169,7 @@ std::vector<Credential> ask_credential_provider(const CredentialProvider& provid
   const nlohmann::json request = {{"apiVersion", provider.api_version},
                                   {"kind", "CredentialProviderRequest"},
                                   {"image", registry + "/" + repository}};
-  const auto answer = run_login_program(provider.command, provider.environment,
+  const auto answer = run_login_program(provider.command, environment_of(provider),
                                         dump_json(request) + "\n", credential_helper_time_max);
   const nlohmann::json response = parse_json(answer.value_or(""));
   // The wait for the output is rounded down to milliseconds.

@@ -205,3 +205,34 @@ def _(context):
     expect("socket:" not in pathlib.Path(home, "open").read_text(), "the provider has inherited sockets")
     expect("bin/hung gave no answer" in node.log(), "the provider that hangs is named")
     expect("bin/missing" in node.log(), "the provider that is not installed is named")
+
+
+@case("a credential provider has the machine's identity and not the pod's, and a Docker helper has the daemon's variables")
+def _(context):
+    home = context.scratch.dir("providers")
+    identity = dict.fromkeys([
+        "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_ACCESS_KEY_ID", "AWS_PROFILE",
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE",
+        "AZURE_CLIENT_ID", "AZURE_CLIENT_SECRET", "AZURE_TENANT_ID", "AZURE_FEDERATED_TOKEN_FILE", "AZURE_STORAGE_KEY",
+        "IDENTITY_ENDPOINT", "GOOGLE_APPLICATION_CREDENTIALS", "ALIBABA_CLOUD_ROLE_ARN"], "pod")
+    settings = dict.fromkeys(["AWS_REGION", "AWS_EC2_METADATA_SERVICE_ENDPOINT", "GCE_METADATA_HOST"], "kept")
+    login = json.dumps({"auth": {"a.ecr.test": {"username": "AWS", "password": "secret"}}})
+    write(f"{home}/bin/ecr", f"#!/bin/sh\nenv >{home}/provider\necho '{login}'\n", 0o755)
+    write(f"{home}/bin/docker-credential-cloud", f"#!/bin/sh\nenv >{home}/helper\nexit 1\n", 0o755)
+    write(f"{home}/docker.json", json.dumps({"credHelpers": {"a.ecr.test": "cloud"}}))
+    write(f"{home}/config.json", json.dumps({"kind": "CredentialProviderConfig", "providers": [
+        {"name": "ecr", "apiVersion": "credentialprovider.kubelet.k8s.io/v1", "matchImages": ["*.ecr.test"],
+         "env": [{"name": "AWS_PROFILE", "value": "node"}]}]}))
+    registry = MockRegistry(context.scratch)
+    registry.filters.append(BasicAuth({"AWS": "secret"}))
+    [node] = context.cluster(registry, 1, {"upstream": {
+        "credential_provider_config": f"{home}/config.json", "credential_provider_dir": f"{home}/bin",
+        "docker_config": f"{home}/docker.json", "registries": {"a.ecr.test": {"endpoint": registry.endpoint}}}}).nodes
+    node.stop()
+    node.start({**identity, **settings, "PATH": f"{home}/bin:{os.environ['PATH']}"})
+    node.wait_ready()
+    image = new_image(context, registry)
+    run(node, "warm", f"a.ecr.test/{image.repo}@{image.top.digest}")
+    for name, expected in (("provider", {**settings, "AWS_PROFILE": "node"}), ("helper", identity | settings)):
+        seen = dict(line.partition("=")[::2] for line in pathlib.Path(home, name).read_text().splitlines())
+        expect_equal({key: seen[key] for key in identity | settings if key in seen}, expected, f"the variables of the {name}")
