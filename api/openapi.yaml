@@ -615,12 +615,20 @@ paths:
       summary: Hand this node's replicas over; when that is done, leave the cluster and stop. Unix socket only.
       operationId: drain
       parameters:
-        - { name: stay, in: query, required: false, schema: { type: boolean }, description: "keep running afterwards, without replicas until the next start" }
+        - { name: stay, in: query, required: false, schema: { type: boolean }, description: "keep running afterwards, without replicas until the next start or a DELETE" }
         - { name: wait, in: query, required: false, schema: { type: boolean, default: true }, description: "false: answer at once; GET tells the progress" }
       responses:
         "409": { $ref: "#/components/responses/Error" }
         "200": { description: draining, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
         "403": { $ref: "#/components/responses/Error" }
+    delete:
+      summary: End a drain, running or done, so that the node takes replicas and pins again. Unix socket only.
+      description: Succeeds also if there is no drain. What was handed over stays on the other nodes.
+      operationId: cancelDrain
+      responses:
+        "200": { description: not draining, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/reload:
     post:
       summary: Re-read what SIGHUP re-reads, and say what changed. Unix socket only.

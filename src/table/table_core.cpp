@@ -154,6 +154,12 @@ void TableCore::begin_handover(TimePoint now) {
   settle();
 }
 
+void TableCore::cancel_handover(TimePoint now) {
+  context_.set_now(now);
+  handover_.cancel();
+  settle();
+}
+
 void TableCore::send_transfer(TimePoint now, const NodeId& to, Message message) {
   context_.set_now(now);
   context_.send_to_others({&to, 1}, std::move(message), Host::Route::session);

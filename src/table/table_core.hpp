@@ -73,6 +73,8 @@ class TableCore {
   void refresh_status(TimePoint now, std::function<void()> done);
   /// As Handover::begin. The caller marks the node as draining.
   void begin_handover(TimePoint now);
+  /// As Handover::cancel.
+  void cancel_handover(TimePoint now);
   /// Sends a message of a kind that Host::handle_transfer takes.
   void send_transfer(TimePoint now, const NodeId& to, Message message);
   /// The cluster's Unix time.

@@ -522,8 +522,15 @@ int run(int argc, char** argv) {
   bool stays = false;
   auto* drain = app.add_subcommand(
       "drain", "hand this node's replicas and pinned publications over, then stop waggled");
-  drain->add_flag("--stay", stays, "keep waggled running, without replicas until it restarts");
-  drain->callback([&] { code = run_drain(options, stays); });
+  auto* stay = drain->add_flag(
+      "--stay", stays, "keep waggled running, without replicas until a restart or --cancel");
+  bool cancels_drain = false;
+  drain
+      ->add_flag("--cancel", cancels_drain,
+                 "end a drain, so that this node takes replicas and pins again")
+      ->excludes(stay);
+  drain->callback(
+      [&] { code = cancels_drain ? run_cancel_drain(options) : run_drain(options, stays); });
   bool force = false;
   auto* reload = app.add_subcommand("reload", "make waggled reread its configuration and keys");
   reload->add_flag("--force", force, "reload even if the new cluster keys cut off live members");

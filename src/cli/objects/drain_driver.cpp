@@ -72,7 +72,7 @@ int run_drain(const Options& options, bool stays) {
   reply = follow_handover(options, std::move(reply));
   if (reply && options.json) print_json(*reply);
   const std::string state = reply ? reply->value("state", "done") : "none";
-  if (state == "failed") {
+  if (state == "failed" || (state == "none" && reply && !reply->value("problem", "").empty())) {
     print_error("this node cannot be removed: " + reply->value("problem", ""));
     return exit_failed;
   }
@@ -88,6 +88,21 @@ int run_drain(const Options& options, bool stays) {
                                               : "handed over " + drained_amount(*reply));
   }
   return exit_ok;
+}
+
+int run_cancel_drain(const Options& options) {
+  const auto reply = call_api(options.api, "DELETE", "/api/v1/drain");
+  const auto state = api_object(reply);
+  if (reply && reply->status == 405) {
+    print_error("the running waggled is too old to cancel a drain; restart it, which ends one too");
+  } else if (!state) {
+    print_api_failure(options, reply);
+  } else if (options.json) {
+    print_json(*state);
+  } else {
+    fmt::print(stderr, "this node is not drained; it takes replicas and pins\n");
+  }
+  return state ? exit_ok : exit_failed;
 }
 
 }  // namespace waggle::cli

@@ -47,6 +47,7 @@ struct ObjectLoadOptions {
 /// Waits for the hand-over. exit_ok means that the node may be removed.
 /// @param stays  waggled keeps running afterwards
 [[nodiscard]] int run_drain(const Options& options, bool stays);
+[[nodiscard]] int run_cancel_drain(const Options& options);
 /// exit_failed when a request failed.
 [[nodiscard]] int run_bench_objects(const Options& options, const ObjectLoadOptions& load);
 

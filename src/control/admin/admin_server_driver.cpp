@@ -73,6 +73,17 @@ asio::awaitable<void> drain_and_wait(mirror::HttpExchange* exchange, AdminServic
   co_await respond(exchange, std::move(response));
 }
 
+asio::awaitable<void> cancel_drain(mirror::HttpExchange* exchange, AdminService* service,
+                                   ops::ApiRequest api) {
+  const std::string problem = co_await service->cancel_drain();
+  api.method = "GET";
+  ops::ApiResponse response =
+      problem.empty()
+          ? ops::handle_api(api, *service)
+          : ops::api_error(409, "NOT_DONE", "the drain cannot be cancelled: " + problem);
+  co_await respond(exchange, std::move(response));
+}
+
 void listen_on_socket(mirror::HttpServer& server, const std::string& key, const std::string& path,
                       unsigned mode) {
   make_parent_directory(path);
@@ -149,6 +160,9 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange, bool is
       query_parameter(request.target, "wait") != "false") {
     co_return co_await drain_and_wait(&exchange, &service_, api.stay);
   }
+  if (path == "/api/v1/drain" && request.method == "DELETE" &&
+      api.access == ops::ApiRequest::Access::admin)
+    co_return co_await cancel_drain(&exchange, &service_, api);
   // handle_api cannot wait, so the holders are asked and the doctor's checks run before it.
   if (path == "/api/v1/objects" && api.access != ops::ApiRequest::Access::health) {
     const asio::any_io_executor executor = exchange.executor();

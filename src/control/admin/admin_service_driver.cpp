@@ -12,6 +12,7 @@
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
+#include "node/names/name_doubts_driver.hpp"
 #include "node/names/name_table_driver.hpp"
 #include "node/object_server_driver.hpp"
 #include "node/objects/buckets/object_table_driver.hpp"
@@ -254,7 +255,16 @@ std::string AdminService::metrics() {
 
 boost::asio::awaitable<void> AdminService::run_doctor(boost::asio::any_io_executor /*executor*/,
                                                       std::vector<Endpoint> ops_endpoints) {
-  doctor_report_ = co_await doctor_.examine(std::move(ops_endpoints));
+  using Drain = ops::DoctorFacts::Drain;
+  Drain drain = drain_.is_done() ? Drain::done : Drain::running;
+  if (!drain_.is_active()) drain = Drain::none;
+  doctor_report_ = co_await doctor_.examine(std::move(ops_endpoints), drain);
+}
+
+boost::asio::awaitable<std::string> AdminService::cancel_drain() {
+  std::string problem = co_await drain_.cancel();
+  if (problem.empty()) content_jobs_.doubts().withdraw_drained();
+  co_return problem;
 }
 
 boost::asio::awaitable<void> AdminService::wait_until_removable() {

@@ -66,6 +66,8 @@ class AdminService final : public ops::ApiSource {
   boost::asio::awaitable<bool> wait_for_command(const ops::ApiRequest& request,
                                                 std::optional<int> pid);
 
+  /// See DrainControl::cancel().
+  boost::asio::awaitable<std::string> cancel_drain();
   void begin_drain_with(DrainControl::Prelude prelude) { drain_.begin_with(std::move(prelude)); }
 
   /// For callers who may not see protected content.

@@ -93,7 +93,8 @@ Doctor::Doctor(const boost::asio::any_io_executor& executor, const Deps& deps)
 
 Doctor::~Doctor() = default;
 
-boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> ops_endpoints) {
+boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> ops_endpoints,
+                                                          ops::DoctorFacts::Drain drain) {
   const std::vector<gossip::Member> members = deps_.core.distributor().gossip().members();
   const ProbePlan plan = plan_probes(deps_.config.config, deps_.latest.config, members);
   const auto examination = std::make_shared<Examination>(executor_, plan.facts);
@@ -101,6 +102,7 @@ boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> 
   add_cluster_facts(deps_, members, facts);
   add_network_facts(deps_, members, facts);
   add_node_facts(deps_, facts);
+  facts.drain = drain;
   add_machine_facts(deps_.config.config, deps_.latest.config, facts);
   for (const ProbePlan::Member& member : plan.members) {
     if (member.is_alive)

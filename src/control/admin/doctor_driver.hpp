@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/endpoint.hpp"
+#include "control/doctor/diagnosis.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -39,7 +40,8 @@ class Doctor {
 
   /// Runs all probes at once, for 6 s at most. Examinations may overlap.
   /// @param ops_endpoints  where the operator's API listens
-  boost::asio::awaitable<ops::DoctorReport> examine(std::vector<Endpoint> ops_endpoints);
+  boost::asio::awaitable<ops::DoctorReport> examine(std::vector<Endpoint> ops_endpoints,
+                                                    ops::DoctorFacts::Drain drain);
 
  private:
   boost::asio::any_io_executor executor_;

@@ -84,6 +84,7 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
     });
   };
   co_await deps_.core.waits().until(has_no_pinning_job);
+  if (status->is_cancelled) co_return;
   const std::vector<SnapshotPtr> snapshots = pinned();
   status->count = status->left_count = snapshots.size();
   if (snapshots.empty()) co_return deps_.jobs.doubts().announce_drained();
@@ -98,6 +99,7 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   std::size_t failure_count = 0;
   std::string failures;
   for (const SnapshotPtr& snapshot : snapshots) {
+    if (status->is_cancelled) co_return;
     const std::string problem = co_await hand_over(snapshot, takers_of(*snapshot, answers));
     if (problem.empty()) --status->left_count;
     if (!problem.empty() && ++failure_count <= named_max)
@@ -106,7 +108,7 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   }
   if (failure_count > named_max)
     failures += " and " + std::to_string(failure_count - named_max) + " more";
-  if (failure_count == 0) deps_.jobs.doubts().announce_drained();
+  if (failure_count == 0 && !status->is_cancelled) deps_.jobs.doubts().announce_drained();
   if (failure_count > 0)
     status->problem =
         "no other node has taken the pinned " + failures +

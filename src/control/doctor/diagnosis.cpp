@@ -143,6 +143,19 @@ void check_paused(const DoctorFacts& facts, Findings& out) {
        "run `waggle resume` to end the pause"});
 }
 
+void check_drain(const DoctorFacts& facts, Findings& out) {
+  if (facts.drain == DoctorFacts::Drain::none)
+    return out.push_back({Level::ok, "drain", "this node is not drained", ""});
+  const bool is_done = facts.drain == DoctorFacts::Drain::done;
+  out.push_back(
+      {Level::warn, "drain",
+       std::string(is_done ? "this node is drained" : "this node is draining") +
+           ": it takes no replicas and no pins of publications, and `--all` and "
+           "`--nodes` leave it out",
+       std::string(is_done ? "remove the node" : "wait for the end with `waggle drain --stay`") +
+           ", or run `waggle drain --cancel` to keep it"});
+}
+
 }  // namespace
 }  // namespace doctor
 
@@ -151,7 +164,7 @@ std::vector<Finding> diagnose(const DoctorFacts& facts) {
   Findings out;
   for (const auto check :
        {check_config, check_keys, check_rotation, check_identity, check_clock, check_index,
-        check_paused, check_network, check_storage, check_upstreams}) {
+        check_paused, check_drain, check_network, check_storage, check_upstreams}) {
     check(facts, out);
   }
   // Member names and the messages of servers are foreign text.

@@ -97,6 +97,8 @@ struct DoctorFacts {
 
   bool is_paused = false;
   std::optional<Duration> pause_left;  ///< nullopt: until it is resumed
+  enum class Drain : std::uint8_t { none, running, done };
+  Drain drain = Drain::none;
 
   std::uint64_t packet_bytes = 0;  ///< of UDP, headers included
   struct Path {
@@ -171,13 +173,15 @@ struct DoctorFacts {
     Login listing;
     std::string error_code;  ///< of the store's error document
     bool lacks_credentials = false;
+    bool is_anonymous = false;
+    std::string credentials_doubt{};  ///< what is visibly wrong with them, and what to do
   };
   std::vector<Bucket> buckets;
 };
 
 /// At least one finding per check, in a fixed order: config, key, rotation, identity, clock, index,
-/// paused, bind, members, hints, cluster, udp, tcp, paths, mtu, versions, data_dir, disk, store,
-/// upstream, pause, huggingface, buckets. Each text is one printable line.
+/// paused, drain, bind, members, hints, cluster, udp, tcp, paths, mtu, versions, data_dir, disk,
+/// store, upstream, pause, huggingface, buckets. Each text is one printable line.
 [[nodiscard]] std::vector<Finding> diagnose(const DoctorFacts& facts);
 
 }  // namespace waggle::ops

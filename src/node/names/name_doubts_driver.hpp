@@ -29,6 +29,8 @@ class NameDoubts {
   [[nodiscard]] std::string absent();
   /// Has the members forget this node when it leaves.
   void announce_drained();
+  /// Takes that back. @pre the node is no longer draining
+  void withdraw_drained() { update(); }
 
  private:
   boost::asio::awaitable<void> follow_members();

@@ -30,6 +30,13 @@ void Handover::begin() {
   repairer_.start_over();
 }
 
+void Handover::cancel() {
+  if (std::exchange(status_, {}).state == HandoverState::none) return;
+  is_send_outdated_ = is_sending_;
+  context_.set_retiring(false);
+  repairer_.start_over();
+}
+
 void Handover::advance(bool is_synced) {
   if (deadline() > context_.now()) return;
   next_step_ = context_.now() + handover_step_interval;
@@ -95,6 +102,7 @@ void Handover::send_next_records() {
   plan.wanted = plan.needed = std::min(context_.config().replicas, other_count());
   plan.done = [this, rest](const Coordinator::Outcome& outcome) {
     is_sending_ = false;
+    if (std::exchange(is_send_outdated_, false)) return;
     next_step_ = context_.now() + (outcome.failure ? handover_retry_delay : Duration::zero());
     send_failures_ = outcome.failure ? send_failures_ + 1 : 0;
     if (!outcome.failure) next_name_ = rest;

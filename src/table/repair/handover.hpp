@@ -31,6 +31,8 @@ class Handover {
 
   /// Does nothing while a hand-over is running. After a failure the node stores replicas again.
   void begin();
+  /// Ends a hand-over, also one that is done. The node stores replicas again; none move back.
+  void cancel();
   /// @param is_synced  the table is
   void advance(bool is_synced);
   [[nodiscard]] TimePoint deadline() const;
@@ -54,6 +56,7 @@ class Handover {
   TimePoint unhindered_at_{};  ///< when the node last had a synced table and enough members
   std::optional<std::string> next_name_;  ///< of the records to send; nullopt: all are sent
   bool is_sending_ = false;
+  bool is_send_outdated_ = false;  ///< it belongs to a hand-over that was cancelled
   std::uint32_t send_failures_ = 0;
 };
 

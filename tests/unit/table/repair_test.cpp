@@ -195,6 +195,27 @@ TEST_SUITE("table/repair") {
     CHECK(drain(world, world.node(0)).state == DrainState::failed);
   }
 
+  TEST_CASE(
+      "after a drain is cancelled at any moment, the node stores replicas and can drain again") {
+    for (const Duration delay : {0ms, 1ms, 5ms, 60ms, 200ms, 5000ms}) {
+      CAPTURE(delay.count());
+      World world({});
+      put_numbered(world, 6);
+      SimulatedNode& node = world.node(0);
+      World::begin_drain(node);
+      world.run_for(delay);
+      node.is_draining = false;
+      node.input([](TableCore& core, TimePoint at) { core.cancel_handover(at); });
+      world.run_for(30s);
+      CHECK(node.core().handover().state == DrainState::none);
+      CHECK(world.status_at(node).under_replicated == 0);
+      const std::uint64_t held = node.core().status().replicas_here;
+      CHECK(world.wait(world.put(node, "later")).is_acknowledged());
+      CHECK(node.core().status().replicas_here > held);
+      CHECK(drain(world, node).state == DrainState::done);
+    }
+  }
+
   TEST_CASE("a deletion succeeds when all disks are full") {
     World world({.nodes = 2});
     put_numbered(world, 2, 0);

@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/user_text.hpp"
+#include "http/callback_gate_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/objects/buckets/object_table_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -12,6 +13,8 @@
 #include "node/tables/journal_file_driver.hpp"
 
 #include <chrono>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 namespace waggle::node {
@@ -36,6 +39,15 @@ const char* drain_state_text(DrainState state) {
   }
 }
 
+Result<void> remove_drained_mark(const std::string& path) {
+  cache::FileOps& ops = cache::posix_file_ops();
+  const Result<void> removed = ops.unlink(path);
+  if (removed) return ops.sync_directory(path.substr(0, path.rfind('/')));
+  // A read-only disk refuses also to remove what it does not have.
+  std::error_code error;
+  return std::filesystem::exists(path, error) || error ? removed : Result<void>();
+}
+
 }  // namespace
 
 DrainControl::DrainControl(StateWriter& writer, CoreLoop& core, ObjectTableDriver& table,
@@ -49,6 +61,8 @@ DrainControl::DrainControl(StateWriter& writer, CoreLoop& core, ObjectTableDrive
 
 ops::DrainInfo DrainControl::start(bool stays) {
   stays_ = stays;
+  is_cancelled_ = false;
+  ++start_count_;
   is_following_ = true;
   ended_at_.reset();
   core_.distributor().drain(core_.now());
@@ -58,18 +72,61 @@ ops::DrainInfo DrainControl::start(bool stays) {
 }
 
 boost::asio::awaitable<void> DrainControl::hand_over() {
-  prelude_status_ = {};
-  if (prelude_) co_await prelude_(&prelude_status_);
+  // The node may have taken new pins between a cancel and the next start.
+  for (bool is_due = !is_cancelled_; is_due;
+       is_due = prelude_status_.is_cancelled && !is_cancelled_) {
+    prelude_status_ = {};
+    if (prelude_) co_await prelude_(&prelude_status_);
+  }
   is_in_prelude_ = false;
-  if (!prelude_status_.problem.empty()) co_return;
+  if (is_cancelled_ || !prelude_status_.problem.empty()) co_return;
   const bool was_active = is_active();
   table_.begin_handover();
   if (const std::uint64_t count = table_.handover().objects; count > 0 && !was_active)
     logger(LogModule::objects).info("draining: handing {} objects over to other nodes", count);
 }
 
+boost::asio::awaitable<std::string> DrainControl::cancel() {
+  constexpr const char* stopping =
+      "waggled is stopping; it takes replicas again after its next start";
+  if (core_.is_draining()) co_return stopping;
+  if (!is_active() && !is_following_) co_return "";
+  // The mark goes first, or an uninstaller would delete replicas that only this node has.
+  is_following_ = false;
+  const std::uint64_t start_count = start_count_;
+  const std::string mark = data_dir_ + std::string(JournalFile::drained_name);
+  mirror::CallbackGate<void> gate(timer_.get_executor());
+  writer_.run([mark] { return remove_drained_mark(mark); }, gate.callback());
+  const Result<void> removed =
+      co_await gate.wait(std::chrono::steady_clock::now() + drain_mark_wait_max);
+  if (core_.is_draining()) co_return stopping;
+  if (start_count != start_count_) co_return "another drain has begun meanwhile";
+  if (is_cancelled_) co_return "";
+  if (!removed) {
+    is_following_ = true;
+    ended_at_.reset();
+    follow(false);
+    co_return "cannot remove " + mark + ": " + removed.error().message() +
+        "; check the disk with `waggle doctor`";
+  }
+  is_cancelled_ = prelude_status_.is_cancelled = true;
+  ended_at_.reset();
+  table_.cancel_handover();
+  core_.distributor().drain(core_.now(), false);
+  core_.pump();
+  logger(LogModule::objects)
+      .info("the drain is cancelled; this node takes replicas and pins again");
+  co_return "";
+}
+
+bool DrainControl::is_done() const { return status().state == DrainState::done; }
+
 objects::HandoverStatus DrainControl::status() const {
   objects::HandoverStatus status = table_.handover();
+  if (is_cancelled_) {
+    status.problem = "the drain was cancelled";
+    return status;
+  }
   if (is_in_prelude_ || !prelude_status_.problem.empty()) {
     status.state = is_in_prelude_ ? DrainState::running : DrainState::failed;
     status.problem = is_in_prelude_ ? "" : prelude_status_.problem;

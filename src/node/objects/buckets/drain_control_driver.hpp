@@ -26,6 +26,7 @@ class DrainControl {
   struct PreludeStatus {
     std::uint64_t count = 0, left_count = 0;  ///< of versions
     std::string problem{};                    ///< why the node cannot be removed
+    bool is_cancelled = false;                ///< the prelude should return, and announce nothing
   };
   /// Hands the publications over. The replicas follow if that succeeds.
   using Prelude = std::function<boost::asio::awaitable<void>(PreludeStatus*)>;
@@ -38,6 +39,10 @@ class DrainControl {
   /// As ops::ApiSource::drain and drain_progress.
   ops::DrainInfo start(bool stays);
   ops::DrainInfo progress();
+  /// Makes the node an ordinary member again, if it is not one. @return why it has not, or empty
+  boost::asio::awaitable<std::string> cancel();
+  /// True if the node has handed everything over.
+  [[nodiscard]] bool is_done() const;
   /// True while the node hands over, and afterwards.
   [[nodiscard]] bool is_active() const;
 
@@ -62,6 +67,8 @@ class DrainControl {
   PreludeStatus prelude_status_;
   bool is_in_prelude_ = false;
   bool stays_ = false;
+  bool is_cancelled_ = false;
+  std::uint64_t start_count_ = 0;
   bool is_following_ = false;
   std::optional<TimePoint> ended_at_;  ///< of the hand-over, done or failed
   unsigned mark_writes_ = 0;           ///< that are under way

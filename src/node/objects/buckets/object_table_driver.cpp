@@ -221,6 +221,10 @@ void ObjectTableDriver::begin_handover() {
   impl_->input([](objects::TableCore& core, TimePoint now) { core.begin_handover(now); });
 }
 
+void ObjectTableDriver::cancel_handover() {
+  impl_->input([](objects::TableCore& core, TimePoint now) { core.cancel_handover(now); });
+}
+
 objects::HandoverStatus ObjectTableDriver::handover() const { return impl_->core().handover(); }
 
 std::vector<std::pair<std::string, std::string>> ObjectTableDriver::lost(

@@ -51,6 +51,7 @@ class ObjectTableDriver final : public content::ObjectTable {
   void refresh_status(std::function<void()> done);
   [[nodiscard]] Status status() const;
   void begin_handover();
+  void cancel_handover();
   [[nodiscard]] objects::HandoverStatus handover() const;
   /// The spaces and keys of the first lost objects. Walks the table.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> lost(std::size_t count_max) const;

@@ -41,7 +41,7 @@ def _(context):
     expect_equal(checks, {"daemon", "config", "key", "clock", "index", "members", "hints", "udp", "mtu", "versions",
                           "data_dir", "disk", "upstream", "pause", "rotation", "identity", "ports", "containerd",
                           "tainted", "paused", "cluster", "tcp", "store", "huggingface", "buckets",
-                          "bind", "paths"}, "checks")
+                          "bind", "paths", "drain"}, "checks")
     text = subprocess.run([program("waggle"), "doctor", "--api", node.socket], capture_output=True, text=True,
                           timeout=30, env=clean_environment()).stdout
     expect("ok    daemon" in text and "failed" in text, text)

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import signal
 
 from harness.buckets.replicas import (
     ONE_REPLICA,
@@ -25,6 +26,8 @@ from harness.buckets.replicas import (
     wait_replicated,
 )
 from harness.nodes.cluster import program
+from harness.operations.commands import finish, run, run_json, start
+from harness.operations.doctor import doctor, expect_diagnosis
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal, long_case
 from harness.runner.needs import needs_preload
@@ -96,6 +99,55 @@ def _(context):
     wait_for(lambda: held([node]) == 0, TIMEOUT, "the new holders have confirmed their copies to the restarted node")
     put_objects([node], [5000], "last")
     expect_equal(held([node]), 1, "its replicas after a PUT through it")
+
+
+@case("doctor names a drained node, and drain --cancel makes it an ordinary member again")
+def _(context):
+    *others, node = nodes = start_bucket(context, 3).nodes
+    contents = put_objects(nodes, [5000] * 9)
+    expect_drained(node, "--cancel")
+    for round_ in ("first", "second"):
+        expect_drained(node, "--stay")
+        expect_diagnosis(doctor(context, node)[1], "drain", "warn", ["drained"], ["waggle drain --cancel"])
+        wait_for(lambda: held([node]) == 0, TIMEOUT, "the drained node has no replicas")
+        expect_equal(run_json(node, "drain", "--cancel")["state"], "none", "the state")
+        expect(not is_marked_drained(node), "the node is still marked as drained")
+        expect(not node.api("status")["draining"] and "drain" not in doctor(context, node)[1], "it still says that it drains")
+        wait_for(lambda: not any(member["draining"] for other in others for member in other.api("members")["members"]),
+                 TIMEOUT, "the others know that it stays")
+        contents |= put_objects([node], [5000], round_)
+        expect_equal(held([node]), 1, "its replicas after a PUT through it")
+    wait_replicated(nodes, contents)
+    run(node, "drain", "--cancel", "--stay", status=2)
+
+
+@case("drain --cancel ends a running drain, whose command fails, and the daemon stays")
+def _(context):
+    other, node = nodes = start_bucket(context, 2, ONE_REPLICA).nodes
+    contents = put_objects([node], [5000] * 4)
+    other.process.signal(signal.SIGSTOP)
+    command = start(context, node, "drain")
+    wait_for(lambda: node.api("status")["draining"], TIMEOUT, "the drain runs")
+    expect_drained(node, "--cancel")
+    other.process.signal(signal.SIGCONT)
+    expect("cancelled" in (said := finish(command, 1)), said)
+    wait_members(nodes)
+    contents |= put_objects([node], [5000], "later")
+    expect_bucket(nodes, contents)
+
+
+@case("a node stays drained as long as its mark for uninstallers cannot be removed")
+def _(context):
+    *_, node = start_bucket(context, 3).nodes
+    put_objects([node], [5000])
+    expect_drained(node, "--stay")
+    mark = os.path.join(data_dir(node), "objects", "drained")
+    os.remove(mark)
+    os.mkdir(mark)
+    expect(mark in run(node, "drain", "--cancel", status=1).stderr and node.api("status")["draining"], "the first cancel")
+    os.rmdir(mark)
+    expect_drained(node, "--cancel")
+    expect(not is_marked_drained(node), "the node is still marked as drained")
 
 
 @case("on a slow disk, drain ends only when the mark for uninstallers is written")

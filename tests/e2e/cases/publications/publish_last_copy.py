@@ -50,6 +50,18 @@ def _(context):
     expect_equal(leaving.process.wait(30), 0, "the daemon's status")
 
 
+@case("after drain --cancel a node publishes again, and the next drain hands that over")
+def _(context):
+    _, (node, other), alice, _ = start_with_users(context, 2)
+    versions = [run_json(node, "publish", step(context), NAME)["version"]]
+    run(node, "drain", "--stay")
+    expect("operator" in alice.run(node, "drain", "--cancel", status=1).stderr, "an ordinary user may cancel a drain")
+    run(node, "drain", "--cancel")
+    versions.append(run_json(node, "publish", step(context), NAME)["version"])
+    run(node, "drain", "--stay")
+    expect_equal(sorted(pinned_versions(other)), sorted(versions), "the pins")
+
+
 @case("two holders that drain at once do not rely on each other")
 def _(context):
     _, nodes, _, _ = start_with_users(context, 2)

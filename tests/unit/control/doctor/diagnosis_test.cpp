@@ -75,10 +75,21 @@ TEST_SUITE("control/doctor") {
       CHECK_FALSE(finding.what.empty());
     }
     CHECK(checks == std::vector<std::string>{
-                        "config", "key",      "rotation", "identity",    "clock",    "index",
-                        "paused", "bind",     "members",  "hints",       "cluster",  "udp",
-                        "tcp",    "paths",    "mtu",      "versions",    "data_dir", "disk",
-                        "store",  "upstream", "pause",    "huggingface", "buckets"});
+                        "config", "key",   "rotation", "identity", "clock",       "index",
+                        "paused", "drain", "bind",     "members",  "hints",       "cluster",
+                        "udp",    "tcp",   "paths",    "mtu",      "versions",    "data_dir",
+                        "disk",   "store", "upstream", "pause",    "huggingface", "buckets"});
+  }
+
+  TEST_CASE("a drain is named with its way back, while it runs and afterwards") {
+    for (const auto drain : {DoctorFacts::Drain::running, DoctorFacts::Drain::done}) {
+      auto facts = healthy();
+      facts.drain = drain;
+      const auto finding = only(facts);
+      CHECK(finding.check == "drain");
+      CHECK(finding.what.contains(drain == DoctorFacts::Drain::done ? "drained" : "draining"));
+      CHECK(finding.to_do.contains("waggle drain --cancel"));
+    }
   }
 
   TEST_CASE("a key that others may read or write, or that is not there") {
