@@ -110,6 +110,8 @@ std::string ObjectReference::file_name() const {
   return is_safe_path(name) && name.find('/') == std::string::npos ? name : std::string();
 }
 
+bool is_folder(const SelectedObject& object) { return object.key.ends_with('/'); }
+
 std::string sibling_warning(const ObjectReference& prefix,
                             const std::vector<SelectedObject>& objects) {
   const auto is_inside = [directory = prefix.key + "/"](const SelectedObject& object) {
@@ -142,6 +144,7 @@ FileResult<void> ObjectSelection::add(const std::string& key, std::uint64_t size
 }
 
 FileResult<std::vector<SelectedObject>> ObjectSelection::take(bool as_files) {
+  if (as_files) std::erase_if(objects_, is_folder);
   if (objects_.empty()) {
     return FileError{has_filtered_ ? "--include and --exclude leave no object"
                                    : "no object has this prefix"};

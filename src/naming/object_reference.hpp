@@ -46,11 +46,15 @@ struct SelectedObject {
   std::string etag;  ///< without quotes
 };
 
+/// True if the key ends in "/". It becomes no file even if it has content, as Google's console
+/// gives it.
+[[nodiscard]] bool is_folder(const SelectedObject& object);
+
 /// Empty, unless the prefix is a whole directory's name and also the beginning of other names.
 [[nodiscard]] std::string sibling_warning(const ObjectReference& prefix,
                                           const std::vector<SelectedObject>& objects);
 
-/// Collects the keys that are listed below a prefix. Directory markers are left out.
+/// Collects the keys that are listed below a prefix. Empty folders are left out.
 class ObjectSelection {
  public:
   ObjectSelection(std::string prefix, FileFilter filter);
@@ -58,8 +62,8 @@ class ObjectSelection {
   /// Fails beyond selected_objects_max.
   [[nodiscard]] FileResult<void> add(const std::string& key, std::uint64_t size,
                                      const std::string& etag);
-  /// Fails if there is no object. @param as_files  it also fails if a path could leave its
-  /// directory, or is another path's directory
+  /// Fails if there is no object. @param as_files  all folders are left out, and it also fails if a
+  /// path could leave its directory, or is another path's directory
   [[nodiscard]] FileResult<std::vector<SelectedObject>> take(bool as_files);
 
  private:

@@ -91,6 +91,7 @@ void ObjectListing::take(const PinnedObjects& pinned) {
         key.size() > folder_size ? key.substr(folder_size) : name().file_name();
     objects_.push_back({key, path, object.size, std::string(mirror::unquote_etag(object.etag))});
   }
+  if (makes_files()) std::erase_if(objects_, mirror::is_folder);
 }
 
 JobStep ObjectListing::open(std::size_t index, mirror::s3::ReadPurpose purpose,
