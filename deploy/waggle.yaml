@@ -104,6 +104,7 @@ objects:
   #     region: us-east-1
   #     credentials_file: ""    # "": the AWS_* variables, or unsigned requests
   #     instance_role: false    # true: the container's or the instance's role may be used
+  #     anonymous: false        # true: no credentials are sent, for a public bucket
   #     read_only: false        # true: every write gets 403
   #     revalidate: 1s          # how late a write past waggle may be seen; 0 = always check, never = there are none
   #     stale_if_error: 0s      # how much longer cached objects are served while the store fails

@@ -110,6 +110,12 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
                 "has the secret itself; put it into a file, and give that file's path");
     bucket.credentials_file.clear();  // later messages quote the path
   }
+  if (bucket.anonymous && (bucket.instance_role || !bucket.credentials_file.empty())) {
+    result.fail(bucket_key(name, "anonymous"),
+                std::string("sends no credentials, but ") +
+                    (bucket.instance_role ? "instance_role" : "credentials_file") +
+                    " is set too; remove one of the two");
+  }
   if (bucket.provider == "gcs" && bucket.endpoint.empty())
     bucket.endpoint = "https://storage.googleapis.com";
   if (bucket.provider == "azure") {

@@ -133,6 +133,7 @@ class KeyBinder {
     add("objects.buckets.NAME.region", text(bucket.region));
     add("objects.buckets.NAME.credentials_file", path(bucket.credentials_file, typed_));
     add("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
+    add("objects.buckets.NAME.anonymous", flag(bucket.anonymous));
     add("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
     add("objects.buckets.NAME.read_only", flag(bucket.read_only));
     add("objects.buckets.NAME.addressing", choice(bucket.addressing, {"auto", "path", "virtual"}));

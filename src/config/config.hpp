@@ -38,6 +38,7 @@ struct BucketConfig {
   Duration stale_if_error{};
   bool keep_uploads = true;
   std::string provider = "s3";
+  bool anonymous = false;
   bool operator==(const BucketConfig&) const = default;
 };
 

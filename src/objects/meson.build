@@ -32,6 +32,8 @@ objects_sources = files(
   's3/xml_document.cpp',
   'stores/azure_messages.cpp',
   'stores/azure_request_driver.cpp',
+  'stores/azure_sas.cpp',
+  'stores/azure_walk.cpp',
   'stores/backing_store_driver.cpp',
   'stores/cloud_credentials.cpp',
   'stores/credential_formats.cpp',

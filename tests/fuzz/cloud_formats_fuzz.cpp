@@ -1,4 +1,5 @@
-// The input is tried as a page of Azure's listing, a token response and a credentials file.
+// The input is tried as a page of Azure's listing, a position in one, a token response and a
+// credentials file.
 #include "objects/stores/azure_messages.hpp"
 #include "objects/stores/cloud_credentials.hpp"
 #include "target.hpp"
@@ -19,8 +20,13 @@ void check_sendable(const s3::CredentialsOrProblem& parsed) {
 
 void run(ByteView bytes) {
   s3::AzureListing listing({{"list-type", "2"}, {"encoding-type", "url"}});
-  if (listing.add_page(as_text(bytes)))
+  // The same page answers the probes and the listings of gaps.
+  for (int count = 0; count < 8 && listing.next_query() && listing.add_page(as_text(bytes));
+       ++count)
     expect(s3::parse_listing(listing.to_xml("bucket")).has_value(), "the page is one of S3");
+  s3::AzureWalk walk("prefix/", "", 1, "");
+  if (const auto query = walk.resume(as_text(bytes)) ? walk.next_query() : std::nullopt)
+    expect(query->prefix.starts_with("prefix/"), "a token cannot leave the prefix");
   check_sendable(s3::parse_token_response(as_text(bytes), 0));
   s3::CredentialPlan plan;
   for (const auto provider : {s3::Provider::gcs, s3::Provider::azure}) {

@@ -2,6 +2,7 @@
 #include "cli/get/downloads_driver.hpp"
 
 #include "base/endpoint.hpp"
+#include "objects/s3/opaque_etags.hpp"
 #include "trees/file_hasher_driver.hpp"
 #include "trees/file_names.hpp"
 
@@ -188,7 +189,11 @@ void Download::set_version(const ObjectVersion& version) {
   // Without an ETag, nothing of an earlier run may be taken for this content.
   std::random_device random;
   const std::string nonce = std::to_string(random()) + " " + std::to_string(random());
-  file.hash = mirror::version_as_hash(origin, version.etag.empty() ? nonce : version.etag);
+  // Files that were fetched through a node of 0.5.0 are known by Azure's own ETag.
+  const std::string name = version.etag.starts_with("\"0x")
+                               ? mirror::s3::without_part_counts(version.etag)
+                               : version.etag;
+  file.hash = mirror::version_as_hash(origin, name.empty() ? nonce : name);
 }
 
 std::string_view to_text(FileSource source) {

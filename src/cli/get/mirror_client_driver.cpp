@@ -7,6 +7,7 @@
 #include "http/range.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "objects/s3/listing.hpp"
+#include "objects/s3/opaque_etags.hpp"
 #include "trees/file_names.hpp"
 
 #include <fmt/format.h>
@@ -191,7 +192,10 @@ mirror::FileResult<void> MirrorClient::resume(const std::string& target, std::ui
   if (!head) return head.error();
   if (etag) {
     const auto version = version_in(*head);
-    if (!version || version->size != size || (!etag->empty() && version->etag != *etag))
+    // The node may have been upgraded from 0.5.0 meanwhile.
+    using mirror::s3::without_part_counts;
+    if (!version || version->size != size ||
+        (!etag->empty() && without_part_counts(version->etag) != without_part_counts(*etag)))
       return mirror::FileError{"the object was overwritten during the download; try again", true};
   }
   if (head->status == 200) {

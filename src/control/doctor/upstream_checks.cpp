@@ -127,9 +127,23 @@ Finding judge_bucket(const DoctorFacts::Bucket& bucket) {
     return {Level::fail, "buckets", "cannot reach " + subject + ": " + listing.problem,
             unreachable_advice(listing, key + ".endpoint")};
   }
+  const bool is_refused = listing.status == 403 || refuses_key(bucket);
+  if (is_refused && bucket.is_anonymous) {
+    return {Level::warn, "buckets",
+            subject + " refuses a listing without credentials (" + bucket.error_code + ")",
+            "if the bucket is not public, remove " + key +
+                ".anonymous; if only its objects are, read them by their keys"};
+  }
+  if (is_refused && !bucket.credentials_doubt.empty()) {
+    return {Level::fail, "buckets",
+            subject + " refuses this node's credentials (" + bucket.error_code +
+                "): " + bucket.credentials_doubt,
+            set_key};
+  }
   if (refuses_key(bucket)) {
     return {Level::fail, "buckets",
-            subject + " refuses this node's access key (" + bucket.error_code + ")", set_key};
+            subject + " refuses this node's access key (" + bucket.error_code + ")",
+            set_key + "; for a public bucket, set " + key + ".anonymous instead"};
   }
   if (bucket.error_code == "NoSuchBucket") {
     return {Level::fail, "buckets", subject + " has no bucket " + bucket.name_at_store,

@@ -148,7 +148,9 @@ void UpstreamProbes::probe_bucket(mirror::s3::BackingStore& store) {
                      config.bucket,
                      pending_login(config.endpoint, config.credentials_file),
                      {},
-                     false});
+                     false,
+                     config.is_anonymous,
+                     store.credentials_doubt()});
   // A listing, because the response to HEAD has no error code.
   auto request = store.request("GET", "", {{"list-type", "2"}, {"max-keys", "1"}}, {}, {});
   examination_->start(await_bucket(examination_, buckets.size() - 1, keep(std::move(request))));

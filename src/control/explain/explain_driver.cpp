@@ -20,6 +20,7 @@
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/object_server_driver.hpp"
 #include "node/read_runner_driver.hpp"
+#include "objects/s3/opaque_etags.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
 #include <deque>
@@ -455,7 +456,9 @@ asio::awaitable<void> explain_backed_objects(Inquiry* inquiry, mirror::ObjectRef
       for (const mirror::s3::ListedObject& object : page.objects) {
         const std::string etag =
             object.etag.starts_with('"') ? object.etag : '"' + object.etag + '"';
-        if (page.objects.size() == 1) found.version = etag;
+        if (page.objects.size() == 1)
+          found.version =
+              reads.has_opaque_etags(reference.bucket) ? mirror::s3::with_part_count(etag) : etag;
         const std::string identity = reads.identity_of({reference.bucket, object.key});
         const mirror::ObjectVersion version{object.size, etag, 0, {}};
         if (!add_segments(*inquiry, identity, object.key + " ", version)) co_return;

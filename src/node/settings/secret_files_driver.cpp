@@ -9,6 +9,7 @@
 #include "node/settings/settings_driver.hpp"
 #include "objects/stores/credential_source_driver.hpp"
 
+#include <ctime>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -59,7 +60,8 @@ void inspect_credentials(SecretFile& file, const BucketConfig& bucket) {
       cloud_environment()));
   if (const auto* problem = std::get_if<std::string>(&read))
     return add_file_problem(file, *problem);
-  const std::string& doubt = std::get<mirror::s3::ExpiringCredentials>(read).doubt;
+  const std::string doubt =
+      mirror::s3::doubt_about(std::get<mirror::s3::ExpiringCredentials>(read), std::time(nullptr));
   if (!doubt.empty()) file.doubts.push_back(file.path + ": " + doubt);
 }
 

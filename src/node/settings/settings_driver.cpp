@@ -166,7 +166,8 @@ std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
     stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
                       bucket.region, bucket.credentials_file, bucket.instance_role,
                       bucket.revalidate, bucket.read_only, addressing, bucket.stale_if_error,
-                      bucket.keep_uploads, mirror::s3::provider_named(bucket.provider)});
+                      bucket.keep_uploads, mirror::s3::provider_named(bucket.provider),
+                      bucket.anonymous});
   }
   return stores;
 }

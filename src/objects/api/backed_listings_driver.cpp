@@ -24,9 +24,14 @@ Digest writes_name(const StoreConfig& store) {
   return sha256_of(as_bytes("writes:" + store.endpoint + " " + store.bucket));
 }
 
-Digest page_name(const Call& call, const StoreConfig& store) {
-  return sha256_of(as_bytes("listing:" + store.name + " " + store.endpoint + " " + store.bucket +
-                            " " + encode_query(call.request.query) + " " +
+/// Nodes of 0.5.0 keep Azure's pages in Azure's order, and cannot read the tokens of later ones.
+std::string page_kind(const StoreConfig& store) {
+  return store.provider == Provider::azure ? "sorted-listing:" : "listing:";
+}
+
+Digest page_name(const Call& call, const StoreConfig& store, const std::string& kind) {
+  return sha256_of(as_bytes(kind + store.name + " " + store.endpoint + " " + store.bucket + " " +
+                            encode_query(call.request.query) + " " +
                             encode_query(headers_for_store(call.exchange->request().headers))));
 }
 
@@ -63,7 +68,7 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
   Lookup lookup{call, store, std::string(call->request.parameter("prefix").value_or("")),
                 StoreTarget::of(call->request, call->exchange->request().headers)};
   lookup.policy = listing_policy(config, lookup.prefix);
-  lookup.query = {page_name(*call, config), lookup.policy.subject,
+  lookup.query = {page_name(*call, config, page_kind(config)), lookup.policy.subject,
                   store_source(shared_, *store, {})->supply};
   const bool is_cached = lookup.policy.revalidate > uncached_up_to && may_keep();
   lookup.is_kept = is_cached || (config.stale_if_error > Duration::zero() && may_keep());
@@ -90,7 +95,11 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
     if (is_answered) co_return;
   }
   if (may_be_stale) {
-    const auto page = co_await stale_.answer(&config, &call->request, lookup.query);
+    auto page = co_await stale_.answer(&config, &call->request, lookup.query);
+    content::RecordQuery older = lookup.query;
+    older.name = page_name(*call, config, "listing:");
+    if (!page && older.name != lookup.query.name)
+      page = co_await stale_.answer(&config, &call->request, older);
     if (page) co_return co_await respond_with_page(call, *page);
   }
   co_await ask_store(&lookup);  // for its error, or because it was only slow

@@ -366,7 +366,9 @@ class LocalOperation {
     const std::optional<RangeSpec> no_range;
     auto opened = co_await reads_.open(*call_.request.copy_source, no_range);
     const auto* source = std::get_if<OpenObject>(&opened);
-    if (source != nullptr && check_conditions(headers_, source->etag, source->modified_seconds,
+    const Fields conditions =
+        conditions_in(headers_, reads_.has_opaque_etags(call_.request.copy_source->bucket));
+    if (source != nullptr && check_conditions(conditions, source->etag, source->modified_seconds,
                                               "x-amz-copy-source-") != ConditionResult::holds) {
       co_return Error{412, "PreconditionFailed", "A precondition on the source does not hold."};
     }

@@ -151,23 +151,25 @@ bool wants_checksums(const HttpRequest& request) {
   return iequals(request.header("x-amz-checksum-mode"), "ENABLED");
 }
 
-bool is_range_current(const HttpRequest& request, std::string_view etag, std::int64_t modified) {
-  const std::string_view if_range = request.header("If-Range");
+bool is_range_current(const Fields& conditions, std::string_view etag, std::int64_t modified) {
+  const std::string_view if_range = header_of(conditions, "if-range");
   return if_range.empty() || if_range == etag || parse_http_date(if_range) == modified;
 }
 
 /// True if the answer must not come from a version that the store has not just named: the client
 /// expects another one, or asks whether there is a newer one.
-bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
+bool doubts_version(const Call& call, const Resolution& resolution) {
+  const HttpRequest& request = call.exchange->request();
   if (!request.header("If-None-Match").empty() || !request.header("If-Modified-Since").empty())
     return true;
   if (!resolution.known) return !request.header("If-Match").empty();
   const ObjectVersion& version = resolution.known->version;
   const auto spec = parse_range(request.header("Range"));
+  const Fields conditions = call.conditions();
   return (spec && !resolve_range(*spec, version.size)) ||
-         check_conditions(request.headers, version.etag, version.modified_seconds) !=
+         check_conditions(conditions, version.etag, version.modified_seconds) !=
              ConditionResult::holds ||
-         !is_range_current(request, version.etag, version.modified_seconds);
+         !is_range_current(conditions, version.etag, version.modified_seconds);
 }
 
 /// True if the store's own answer tells the client more than resolution_error() could.
@@ -272,9 +274,10 @@ asio::awaitable<boost::system::error_code> send_object(Call* call, OpenObject ob
 asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenObject object,
                                                               std::optional<RangeSpec> spec) {
   const HttpRequest& request = call->exchange->request();
-  if (!is_range_current(request, object.etag, object.modified_seconds)) spec.reset();
+  const Fields conditions = call->conditions();
+  if (!is_range_current(conditions, object.etag, object.modified_seconds)) spec.reset();
   const auto range = spec ? resolve_range(*spec, object.size) : std::nullopt;
-  const auto condition = check_conditions(request.headers, object.etag, object.modified_seconds);
+  const auto condition = check_conditions(conditions, object.etag, object.modified_seconds);
   if (condition == ConditionResult::failed) {
     Error error{412, "PreconditionFailed", "At least one of the preconditions does not hold."};
     co_await call->fail(std::move(error));
@@ -368,7 +371,7 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
     const bool is_other_part =
         part && resolution.known && resolution.known->version.etag != part->etag;
     const bool is_doubted =
-        lacks_checksums || (is_cached && (is_other_part || doubts_version(request, resolution)));
+        lacks_checksums || (is_cached && (is_other_part || doubts_version(*call, resolution)));
     if (is_doubted && !resolution.is_stale)
       resolution = co_await ask_again(&shared_, source, std::move(resolution));
     if (!resolution.known) {
@@ -525,6 +528,11 @@ asio::awaitable<std::uint64_t> ObjectReads::remove_records(
   const std::uint64_t bytes = co_await shared_.records().cache().remove(std::move(matches));
   shared_.versions().expire_all();
   co_return bytes;
+}
+
+bool ObjectReads::has_opaque_etags(std::string_view bucket) const {
+  const auto store = stores_.find(bucket);
+  return store != stores_.end() && s3::has_opaque_etags(store->second->config().provider);
 }
 
 bool ObjectReads::has_packs(std::string_view bucket) const {

@@ -105,6 +105,8 @@ class ObjectReads {
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);
   [[nodiscard]] ObjectRecords& records();
+  /// True if clients see the bucket's ETags with a part count, which open() and list() leave out.
+  [[nodiscard]] bool has_opaque_etags(std::string_view bucket) const;
   /// True if small objects of the bucket go into packs.
   [[nodiscard]] bool has_packs(std::string_view bucket) const;
   /// Returns when the descriptions and small objects that were read so far are on disk.

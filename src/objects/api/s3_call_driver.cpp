@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "objects/s3/authentication.hpp"
 #include "objects/s3/conditions.hpp"
+#include "objects/s3/opaque_etags.hpp"
 
 #include <array>
 #include <utility>
@@ -92,7 +93,14 @@ std::unique_ptr<RequestBody> open_request_body(HttpExchange& exchange, Payload p
   return std::make_unique<ClientBody>(exchange, std::move(payload));
 }
 
+Fields Call::conditions() const {
+  return conditions_in(exchange->request().headers, has_opaque_etags);
+}
+
 void Call::begin(HttpResponseHead head, content::Source source) {
+  for (auto& [name, value] : head.headers) {
+    if (has_opaque_etags && iequals(name, "ETag")) value = with_part_count(value);
+  }
   status = head.status;
   answer_source = source;
   begun_at = std::chrono::steady_clock::now();
@@ -104,6 +112,7 @@ void Call::begin(HttpResponseHead head, content::Source source) {
 
 boost::asio::awaitable<void> Call::respond(unsigned response_status, HeaderList headers,
                                            std::string xml, content::Source source) {
+  if (has_opaque_etags) xml = with_part_counts(xml);
   if (!xml.empty()) headers.emplace_back("Content-Type", "application/xml");
   begin({response_status, std::move(headers), xml.size()}, source);
   if (xml.empty() || exchange->request().is_head()) co_return;

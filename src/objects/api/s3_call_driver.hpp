@@ -59,6 +59,8 @@ struct Call {
   std::function<boost::asio::awaitable<void>(const StoreWrite&, unsigned status)> on_store_write;
   /// If the backing store fails or is slow, the call is left unanswered.
   bool has_fallback = false;
+  /// The ETags of the response get a part count; see objects/s3/opaque_etags.hpp.
+  bool has_opaque_etags = false;
   /// Set if the body is a batch delete whose digests are checked, and some of whose keys have an
   /// error. The backing store gets only the other keys.
   const DeleteRequest* partial_delete = nullptr;
@@ -71,6 +73,8 @@ struct Call {
   std::optional<std::chrono::steady_clock::time_point> begun_at;
   std::optional<content::Failure> failure;  ///< of a read, without its name
 
+  /// See conditions_in().
+  [[nodiscard]] Fields conditions() const;
   /// Begins the response. Adds Date, x-amz-request-id and X-Waggle-Source.
   void begin(HttpResponseHead head, content::Source source = content::Source::local);
   /// A whole response; a body is labelled as XML.

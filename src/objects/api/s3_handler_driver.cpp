@@ -261,6 +261,7 @@ struct Handler::Parts {
                                                       const Grant* grant) {
     if (auto error = check_grant(*call, grant, BucketKind::backed)) co_return error;
     if (auto error = check_read_only(*call, *store)) co_return error;
+    call->has_opaque_etags = has_opaque_etags(store->config().provider);
     const Operation operation = call->request.operation;
     if (operation == Operation::create_bucket)
       co_return Error{409, "BucketAlreadyOwnedByYou", "The bucket is listed in objects.buckets."};

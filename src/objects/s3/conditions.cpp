@@ -2,6 +2,7 @@
 #include "objects/s3/conditions.hpp"
 
 #include "base/text.hpp"
+#include "objects/s3/opaque_etags.hpp"
 
 namespace waggle::mirror::s3 {
 namespace {
@@ -26,6 +27,18 @@ ConditionResult check_conditions(const Fields& headers, std::string_view etag,
     if (modified_seconds <= *date) return ConditionResult::not_modified;
   }
   return ConditionResult::holds;
+}
+
+Fields conditions_in(const Fields& headers, bool has_opaque_etags) {
+  const auto begins = [](std::string_view name, std::string_view start) {
+    return iequals(name.substr(0, start.size()), start);
+  };
+  Fields conditions;
+  for (const auto& [name, value] : headers) {
+    if (begins(name, "if-") || begins(name, "x-amz-copy-source-if-"))
+      conditions.emplace_back(name, has_opaque_etags ? without_part_counts(value) : value);
+  }
+  return conditions;
 }
 
 std::string quote_etag(std::string_view etag) { return std::string("\"").append(etag) + '"'; }

@@ -22,6 +22,10 @@ enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
                                                std::int64_t modified_seconds,
                                                std::string_view prefix = {});
 
+/// The request's headers that hold conditions, also those about the source of a copy.
+/// @param has_opaque_etags  their ETags lose the part count that clients may have seen
+[[nodiscard]] Fields conditions_in(const Fields& headers, bool has_opaque_etags);
+
 /// An ETag as headers and documents show it.
 [[nodiscard]] std::string quote_etag(std::string_view etag);
 

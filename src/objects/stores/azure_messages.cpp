@@ -1,4 +1,5 @@
-// S3's tokens and markers carry Azure's marker in hex, behind a prefix that tells it from a key.
+// S3's tokens and markers carry the walk's position in hex, behind a prefix that tells it from a
+// key.
 #include "objects/stores/azure_messages.hpp"
 
 #include "base/bytes.hpp"
@@ -33,6 +34,18 @@ bool is_azure_directory(pugi::xml_node blob) {
   };
   return text_of(blob.child("Properties").child("ResourceType")) == "directory" ||
          !blob.child("Metadata").find_child(marks_folder).empty();
+}
+
+std::optional<std::size_t> azure_keys_max(const std::string& text) {
+  constexpr unsigned long long page_keys_max = 1000;
+  unsigned long long count = page_keys_max;
+  if (!text.empty() && !parse_decimal(text, count)) return std::nullopt;
+  return std::min(count, page_keys_max);
+}
+
+std::optional<Bytes> azure_position_in(const std::string& token) {
+  if (!token.starts_with(azure_marker_prefix)) return std::nullopt;
+  return from_hex(token.substr(azure_marker_prefix.size()));
 }
 
 }  // namespace
@@ -93,32 +106,25 @@ Error azure_error(unsigned status, std::string_view code) {
 }
 
 AzureListing::AzureListing(Fields s3_query)
-    : query_(std::move(s3_query)), is_version_2_(asked("list-type") == "2") {
-  unsigned long long keys_max = keys_max_;
-  if (!asked("max-keys").empty() && !parse_decimal(asked("max-keys"), keys_max))
+    : query_(std::move(s3_query)),
+      is_version_2_(asked("list-type") == "2"),
+      keys_max_(azure_keys_max(asked("max-keys"))),
+      walk_(asked("prefix"), asked("delimiter"), keys_max_.value_or(0),
+            azure_position_in(token()) ? "" : asked(is_version_2_ ? "start-after" : "marker")) {
+  if (!keys_max_)
     error_ = {400, "InvalidArgument", "max-keys must be a number that is not negative."};
-  keys_max_ = std::min(keys_max_, keys_max);
-  const std::string token = asked(is_version_2_ ? "continuation-token" : "marker");
-  const auto marker = token.starts_with(azure_marker_prefix)
-                          ? from_hex(token.substr(azure_marker_prefix.size()))
-                          : std::nullopt;
-  if (marker) {
-    marker_ = as_text(*marker);
-  } else if (is_version_2_ && !token.empty()) {
+  const auto position = azure_position_in(token());
+  if (position ? !walk_.resume(as_text(*position)) : is_version_2_ && !token().empty())
     error_ = {400, "InvalidArgument", "The continuation token is not one of this bucket."};
-  } else {
-    after_ = is_version_2_ ? asked("start-after") : token;
-  }
 }
 
 std::optional<Fields> AzureListing::next_query() const {
-  if (error_ || keys_max_ == 0 || !objects_.empty() || !prefixes_.empty() ||
-      (has_page_ && marker_.empty()))
-    return std::nullopt;
-  Fields query{{"restype", "container"},    {"comp", "list"},
-               {"include", "metadata"},     {"maxresults", std::to_string(keys_max_)},
-               {"prefix", asked("prefix")}, {"delimiter", asked("delimiter")},
-               {"marker", marker_}};
+  const auto next = walk_.next_query();
+  if (error_ || !next) return std::nullopt;
+  Fields query{{"restype", "container"}, {"comp", "list"},
+               {"include", "metadata"},  {"maxresults", std::to_string(next->entries_max)},
+               {"prefix", next->prefix}, {"delimiter", next->delimiter},
+               {"marker", next->marker}};
   std::erase_if(query, [](const auto& field) { return field.second.empty(); });
   return query;
 }
@@ -128,25 +134,22 @@ bool AzureListing::add_page(std::string_view xml) {
   const pugi::xml_node root = load_xml(document, xml);
   if (std::string_view(root.name()) != "EnumerationResults" || root.child("Blobs").empty())
     return false;
-  for (const pugi::xml_node entry : root.child("Blobs").children("BlobPrefix")) {
-    if (std::string name = azure_name_of(entry); name > after_)
-      prefixes_.push_back(std::move(name));
-  }
+  AzureWalk::Page page{{}, text_of(root.child("NextMarker"))};
+  for (const pugi::xml_node entry : root.child("Blobs").children("BlobPrefix"))
+    page.entries.push_back({{azure_name_of(entry), 0, ""}, true});
   for (const pugi::xml_node entry : root.child("Blobs").children("Blob")) {
     const pugi::xml_node properties = entry.child("Properties");
     std::string name = azure_name_of(entry);
     unsigned long long size = 0;
     if (name.empty() || !parse_decimal(text_of(properties.child("Content-Length")), size))
       return false;
-    if (name <= after_ || (size == 0 && is_azure_directory(entry))) continue;
-    objects_.push_back(
-        {std::move(name), size, std::string(unquote_etag(text_of(properties.child("Etag")))),
-         std::max<std::int64_t>(
-             0, parse_http_date(text_of(properties.child("Last-Modified"))).value_or(0))});
+    if (size == 0 && is_azure_directory(entry)) continue;
+    const auto modified = parse_http_date(text_of(properties.child("Last-Modified")));
+    page.entries.push_back(
+        {{std::move(name), size, std::string(unquote_etag(text_of(properties.child("Etag")))),
+          std::max<std::int64_t>(0, modified.value_or(0))}});
   }
-  has_page_ = true;
-  const std::string previous = std::exchange(marker_, text_of(root.child("NextMarker")));
-  return marker_.empty() || marker_ != previous;
+  return walk_.add_page(std::move(page));
 }
 
 std::string AzureListing::to_xml(const std::string& bucket) const {
@@ -166,13 +169,15 @@ std::string AzureListing::to_xml(const std::string& bucket) const {
         std::pair("encoding-type", "EncodingType")}) {
     if (!asked(name).empty()) add_name(root, element, asked(name));
   }
-  add_text(root, "MaxKeys", std::to_string(keys_max_));
-  if (is_version_2_) add_text(root, "KeyCount", std::to_string(objects_.size() + prefixes_.size()));
-  add_text(root, "IsTruncated", marker_.empty() ? "false" : "true");
-  if (!marker_.empty())
+  const std::string position = walk_.position();
+  add_text(root, "MaxKeys", std::to_string(keys_max_.value_or(0)));
+  if (is_version_2_) add_text(root, "KeyCount", std::to_string(walk_.entries().size()));
+  add_text(root, "IsTruncated", position.empty() ? "false" : "true");
+  if (!position.empty())
     add_text(root, is_version_2_ ? "NextContinuationToken" : "NextMarker",
-             std::string(azure_marker_prefix) + to_hex(as_bytes(marker_)));
-  for (const ListedObject& object : objects_) {
+             std::string(azure_marker_prefix) + to_hex(as_bytes(position)));
+  for (const auto& [object, is_prefix] : walk_.entries()) {
+    if (is_prefix) continue;
     const pugi::xml_node entry = root.append_child("Contents");
     add_name(entry, "Key", object.key);
     add_text(entry, "LastModified",
@@ -181,8 +186,9 @@ std::string AzureListing::to_xml(const std::string& bucket) const {
     add_text(entry, "Size", std::to_string(object.size));
     add_text(entry, "StorageClass", "STANDARD");
   }
-  for (const std::string& prefix : prefixes_)
-    add_name(root.append_child("CommonPrefixes"), "Prefix", prefix);
+  for (const auto& [object, is_prefix] : walk_.entries()) {
+    if (is_prefix) add_name(root.append_child("CommonPrefixes"), "Prefix", object.key);
+  }
   return save_xml(document);
 }
 

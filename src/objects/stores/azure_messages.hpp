@@ -2,8 +2,8 @@
 // Source: Microsoft's REST reference for Get Blob, List Blobs and "Authorize with Shared Key".
 #pragma once
 
-#include "objects/s3/listing.hpp"
 #include "objects/s3/signer.hpp"
+#include "objects/stores/azure_walk.hpp"
 
 #include <optional>
 #include <string>
@@ -11,7 +11,7 @@
 
 namespace waggle::mirror::s3 {
 
-/// Begins a marker or token that carries Azure's marker, and names no key.
+/// Begins a marker or token that carries AzureWalk::position(), and names no key.
 inline constexpr std::string_view azure_marker_prefix = "waggle-azure-marker.";
 
 /// From the endpoint's path, as for Azurite, or else from its host name.
@@ -43,16 +43,15 @@ class AzureListing {
   [[nodiscard]] std::string asked(std::string_view name) const {
     return std::string(parameter_of(query_, name).value_or(""));
   }
+  [[nodiscard]] std::string token() const {
+    return asked(is_version_2_ ? "continuation-token" : "marker");
+  }
 
   Fields query_;
   bool is_version_2_;
-  unsigned long long keys_max_ = 1000;
-  std::string after_;
-  std::string marker_;
-  bool has_page_ = false;
-  std::vector<ListedObject> objects_;
-  std::vector<std::string> prefixes_;
+  std::optional<std::size_t> keys_max_;  ///< nullopt: the parameter is malformed
   std::optional<Error> error_;
+  AzureWalk walk_;
 };
 
 }  // namespace waggle::mirror::s3

@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "http/field_names.hpp"
+#include "objects/s3/conditions.hpp"
 #include "objects/s3/xml.hpp"
 #include "objects/stores/azure_messages.hpp"
 
@@ -96,14 +97,15 @@ class AzureRead {
 
   Head read_blob() {
     StoreRequest request = plain(asked_.method);
+    const Fields conditions = conditions_in(asked_.headers, true);
     for (const char* name :
          {"if-match", "if-none-match", "if-modified-since", "if-unmodified-since"}) {
-      if (const auto value = header_of(asked_.headers, name); !value.empty())
+      if (const auto value = header_of(conditions, name); !value.empty())
         request.headers.emplace_back(name, value);
     }
     auto range = parse_range(header_of(asked_.headers, "range"));
     // Azure has neither suffix ranges nor If-Range.
-    const std::string_view condition = header_of(asked_.headers, "if-range");
+    const std::string_view condition = header_of(conditions, "if-range");
     if (range && (range->kind == RangeSpec::Kind::suffix || !condition.empty())) {
       const StoreRequest probe = plain("HEAD");
       const auto blob = co_await ask(probe);
@@ -145,6 +147,7 @@ class AzureRead {
       if (!listing.add_page(body))
         co_return refuse({502, "InternalError",
                           "Azure's response is not a list of blobs; check the bucket's endpoint."});
+      if (asked_.method == "HEAD") break;
     }
     co_return respond(200, listing.to_xml(container_));
   }

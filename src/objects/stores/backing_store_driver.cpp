@@ -6,6 +6,8 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "objects/s3/opaque_etags.hpp"
 #include "objects/s3/xml.hpp"
 #include "objects/stores/multipart_put_driver.hpp"
 #include "objects/stores/store_client_driver.hpp"
@@ -33,6 +35,12 @@ constexpr std::string_view early_declaration = R"(<?xml version="1.0" encoding="
 /// For a caller that has retries of its own.
 constexpr unsigned brief_retries_max = 2;
 
+HttpResponseHead response_of(const UpstreamHead& head) {
+  // A client would take the store's redirect for one of this node.
+  const bool is_redirect = head.status / 100 == 3 && head.status != 304;
+  return {is_redirect ? 502 : head.status, headers_for_client(head.headers), head.content_length};
+}
+
 /// One client request on its way through the store.
 class ForwardedCall {
  public:
@@ -43,20 +51,18 @@ class ForwardedCall {
     auto error = co_await prepare_body();
     if (error) co_return co_await call_.fail(*std::move(error));
     if (multipart_) co_return co_await put_in_parts();
+    if (call_.request.operation == Operation::head_bucket) co_return co_await check_bucket();
     sent_ = client_.request(std::move(request_));
     if (call_.exchange->client_gone()) sent_->cancel();
     auto head = co_await sent_->start();
-    if (call_.has_fallback && (!head || head->status >= 500 || head->status == 429)) co_return;
+    if (falls_back(head)) co_return;
     if (!head || (upload_ && !upload_->is_complete() && head->status < 300)) {
       co_await report_write(0);
       Error failure = client_.failure(head ? make_error_code(MirrorError::protocol) : head.error());
       if (upload_ && upload_->error()) failure = *upload_->error();
       co_return co_await call_.fail(std::move(failure));
     }
-    HttpResponseHead response{head->status, headers_for_client(head->headers),
-                              head->content_length};
-    // A client would take the store's redirect for one of this node.
-    if (head->status / 100 == 3 && head->status != 304) response.status = 502;
+    HttpResponseHead response = response_of(*head);
     if (is_streamed(*head)) co_return co_await relay_stream(std::move(response));
     co_await relay_document(std::move(response));
   }
@@ -67,6 +73,35 @@ class ForwardedCall {
   }
 
  private:
+  [[nodiscard]] bool falls_back(const Result<UpstreamHead>& head) const {
+    return call_.has_fallback && (!head || head->status >= 500 || head->status == 429);
+  }
+
+  /// HeadBucket succeeds if the node may either ask about the bucket or list it.
+  asio::awaitable<void> check_bucket() {
+    Result<UpstreamHead> head = MirrorError::canceled;
+    for (const BucketCheck check : bucket_checks(client_.config().provider)) {
+      StoreRequest request = request_;
+      if (check == BucketCheck::listing) {
+        request.method = "GET";
+        request.query = {{"list-type", "2"}, {"max-keys", "1"}};
+      }
+      sent_ = client_.request(std::move(request));
+      if (call_.exchange->client_gone()) sent_->cancel();
+      head = co_await sent_->start();
+      if (head && head->status == 200 && check == BucketCheck::listing) {
+        // The connection is used again only if its body has been read.
+        std::string page;
+        static_cast<void>(co_await append_body(sent_.get(), &page, xml_bytes_max));
+        head->content_length = 0;
+      }
+      if (!head || head->status != 403) break;
+    }
+    if (falls_back(head)) co_return;
+    if (!head) co_return co_await call_.fail(client_.failure(head.error()));
+    call_.begin(response_of(*head), content::Source::upstream);
+  }
+
   void prepare_head() {
     const HttpRequest& http = call_.exchange->request();
     const Request& asked = call_.request;
@@ -210,6 +245,7 @@ class ForwardedCall {
     Call::Delay delay;
     if (call_.on_store_document) delay = call_.on_store_document(response, document);
     if (delay) co_await delay();
+    if (call_.has_opaque_etags) document = with_part_counts(document);
     if (has_begun) {
       const auto declaration = document.find("<?xml");
       if (declaration != std::string::npos && declaration == document.find('<'))
@@ -281,6 +317,7 @@ class SigningStore final : public BackingStore {
 
   [[nodiscard]] const StoreConfig& config() const override { return client_->config(); }
   [[nodiscard]] bool takes_writes() override { return client_->takes_writes(); }
+  [[nodiscard]] std::string credentials_doubt() override { return client_->credentials_doubt(); }
   void reread_credentials() override { client_->reread_credentials(); }
 
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,

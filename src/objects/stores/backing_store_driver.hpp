@@ -38,6 +38,7 @@ struct StoreConfig {
   Duration stale_if_error{};
   bool keeps_uploads = true;  ///< what clients upload is also cached
   Provider provider = Provider::s3;
+  bool is_anonymous = false;  ///< requests carry no credentials, whatever the environment offers
 };
 
 /// All calls on the node's thread. Requests may outlive the call that made them, not the store.
@@ -48,6 +49,8 @@ class BackingStore {
   [[nodiscard]] virtual const StoreConfig& config() const = 0;
   /// False for Azure, and for GCS without an HMAC key.
   [[nodiscard]] virtual bool takes_writes() { return true; }
+  /// See CredentialSource::doubt().
+  [[nodiscard]] virtual std::string credentials_doubt() { return {}; }
   /// The next request reads the credentials file again.
   virtual void reread_credentials() = 0;
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first

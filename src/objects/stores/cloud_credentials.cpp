@@ -7,8 +7,10 @@
 #include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "base/user_text.hpp"
+#include "http/date.hpp"
 #include "http/url.hpp"
 #include "objects/stores/azure_messages.hpp"
+#include "objects/stores/azure_sas.hpp"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -135,20 +137,46 @@ void read_azure_item(std::string_view item, Credentials& found) {
   }
 }
 
+void read_azure_line(std::string_view line, Credentials& found) {
+  for (const std::string_view item : split_at(line, ';')) read_azure_item(item, found);
+}
+
+/// The last SAS that consecutive lines add up to, of as many lines as possible; or empty.
+std::string joined_sas(const std::vector<std::string_view>& lines) {
+  constexpr std::size_t lines_max = 64;
+  if (lines.size() > lines_max) return {};
+  for (std::size_t end = lines.size(); end > 0; --end) {
+    for (std::size_t first = 0; first < end; ++first) {
+      std::string joined;
+      for (std::size_t index = first; index < end; ++index) {
+        joined += trim_pasted(lines[index]);
+        if (joined.ends_with('\\')) joined = trim(joined.substr(0, joined.size() - 1));
+      }
+      Credentials found;
+      read_azure_line(with_plain_ampersands(joined), found);
+      if (is_one_sas(found.sas)) return found.sas;
+    }
+  }
+  return {};
+}
+
 CredentialsOrProblem parse_azure_secret(std::string_view text, const std::string& account) {
   Credentials found{account, "", ""};
+  std::vector<std::string_view> lines;
   for (const std::string_view line : split_at(text, '\n')) {
-    if (trim_pasted(line).starts_with('#')) continue;
-    for (const std::string_view item : split_at(line.substr(0, line.find(" #")), ';'))
-      read_azure_item(item, found);
+    if (trim_pasted(line).empty() || trim_pasted(line).starts_with('#')) continue;
+    lines.push_back(line.substr(0, line.find(" #")));
+    read_azure_line(with_plain_ampersands(std::string(lines.back())), found);
   }
+  if (std::string sas = joined_sas(lines); !sas.empty()) found.sas = std::move(sas);
   std::string unwrapped(text);
   std::erase_if(unwrapped, [](char c) { return c == '\r' || c == '\n'; });
   if (from_base64(unwrapped)) read_azure_item(unwrapped, found);
   if (!found.sas.empty()) {
     if (!is_sendable(found.sas) || found.sas.find('#') != std::string::npos)
       return std::string("has a SAS with a blank, # or non-ASCII character");
-    return ExpiringCredentials{{"", "", "", "", found.sas}, std::nullopt};
+    return ExpiringCredentials{
+        {"", "", "", "", found.sas}, sas_expiry(found.sas), sas_doubt(found.sas)};
   }
   if (found.secret_key.empty() || !is_sendable(found.access_key))
     return std::string("has no credential for Azure; ") + azure_forms;
@@ -259,6 +287,7 @@ std::optional<std::int64_t> seconds_in(const nlohmann::json& object, const char*
 
 CredentialPlan plan_store_credentials(const CredentialSettings& settings,
                                       const CloudVariables& environment) {
+  if (settings.is_anonymous) return {};
   if (settings.provider == Provider::s3)
     return plan_credentials(settings.credentials_file, settings.uses_instance_role, settings.region,
                             environment);
@@ -314,6 +343,13 @@ CredentialsOrProblem parse_store_credentials(const CredentialPlan& plan, std::st
   const std::string printed = json.is_array() && !json.empty() ? text_in(json.front(), "value")
                                                                : text_in(json, "connectionString");
   return parse_azure_secret(text_or(printed, text), plan.account);
+}
+
+std::string doubt_about(const ExpiringCredentials& given, std::int64_t unix_seconds) {
+  if (!given.expires || *given.expires > unix_seconds) return given.doubt;
+  const std::string end = format_date(*given.expires, "%Y-%m-%d %H:%M UTC");
+  return given.credentials.sas.empty() ? "the credentials expired on " + end + "; get new ones"
+                                       : "the SAS expired on " + end + "; create a new one";
 }
 
 std::string signed_assertion(const CredentialPlan& plan, std::int64_t unix_seconds) {

@@ -16,6 +16,7 @@ struct CredentialSettings {
   std::string credentials_file;
   bool uses_instance_role = false;
   std::string region;
+  bool is_anonymous = false;
 };
 
 /// plan_credentials() for any provider; docs/guide/clouds.md has the order.
@@ -30,6 +31,10 @@ struct CredentialSettings {
 /// key or a connection string.
 [[nodiscard]] CredentialsOrProblem parse_store_credentials(const CredentialPlan& plan,
                                                            std::string_view bytes);
+
+/// Why a store may refuse credentials from a file or a variable at that time, and what to do; or
+/// empty.
+[[nodiscard]] std::string doubt_about(const ExpiringCredentials& given, std::int64_t unix_seconds);
 
 /// The JWT of a service account; empty if its key is no RSA key. @source RFC 7523
 [[nodiscard]] std::string signed_assertion(const CredentialPlan& plan, std::int64_t unix_seconds);

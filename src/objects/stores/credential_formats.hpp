@@ -18,7 +18,7 @@ namespace waggle::mirror::s3 {
 struct ExpiringCredentials {
   Credentials credentials;
   std::optional<std::int64_t> expires;  ///< Unix seconds
-  std::string doubt{};                  ///< about a line that was perhaps not read as it was meant
+  std::string doubt{};                  ///< about something that is perhaps not as it was meant
 };
 /// The credentials, or what is wrong.
 using CredentialsOrProblem = std::variant<ExpiringCredentials, std::string>;

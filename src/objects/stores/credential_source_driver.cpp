@@ -76,6 +76,7 @@ CredentialSource::CredentialSource(asio::any_io_executor executor, CredentialPla
       authorities_(std::move(authorities)) {
   if (plan_.kind == CredentialKind::fixed && plan_.roles.config_file.empty()) accept(plan_.fixed);
   if (!plan_.warning.empty()) warn_(plan_.warning);
+  if (const std::string text = doubt(); !text.empty()) warn_(text);
 }
 
 void CredentialSource::read_files() {
@@ -111,6 +112,13 @@ Result<Credentials> CredentialSource::held() const {
 
 bool CredentialSource::has_expired() const {
   return held_ && held_->expires && *held_->expires <= std::time(nullptr);
+}
+
+std::string CredentialSource::doubt() const {
+  // A doubt about the form of a key does not explain a refusal: the key may just lack a right.
+  if (!held_ || is_fetched() || (held_->credentials.sas.empty() && !has_expired())) return {};
+  const std::string text = doubt_about(*held_, std::time(nullptr));
+  return text.empty() ? text : "in " + description() + ", " + text;
 }
 
 std::optional<Result<Credentials>> CredentialSource::current() {

@@ -55,6 +55,9 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   /// True if the last refresh failed because its server was throttling, failing or unreachable.
   [[nodiscard]] bool is_unavailable() const { return is_unavailable_; }
   [[nodiscard]] bool has_expired() const;
+  /// doubt_about() the credentials that were last read from a file or a variable, with their
+  /// source.
+  [[nodiscard]] std::string doubt() const;
 
  private:
   struct Reply {

@@ -311,7 +311,7 @@ StoreClient::StoreClient(StoreConfig config, StoreServices services)
   credentials_ = std::make_shared<CredentialSource>(
       services_.executor,
       plan_store_credentials({config_.provider, config_.endpoint, config_.credentials_file,
-                              config_.uses_instance_role, config_.region},
+                              config_.uses_instance_role, config_.region, config_.is_anonymous},
                              services_.environment),
       [this](const std::string& message) { warn(message, message); },
       [this](const std::string& url) { return credential_authorities(url); });
@@ -334,6 +334,11 @@ bool StoreClient::takes_writes() {
   if (config_.provider != Provider::gcs) return config_.provider == Provider::s3;
   const auto held = credentials_->current();
   return held && *held && !(*held)->access_key.empty();
+}
+
+std::string StoreClient::credentials_doubt() {
+  static_cast<void>(credentials_->current());  // reads the file
+  return credentials_->doubt();
 }
 
 void StoreClient::reread_credentials() { credentials_->reread_file(); }
@@ -463,13 +468,20 @@ void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& 
   if (!refusal.is_about_credentials) return;
   const std::string code = refusal.error.code.substr(0, 64);
   const std::string what = config_.endpoint + " refuses a " + request.method + " (" + code + ")";
-  if (!is_signed) {
-    return warn("unsigned", what +
-                                ", and this node has no credentials for it; set objects.buckets." +
-                                config_.name + ".credentials_file or instance_role");
+  const std::string key = "objects.buckets." + config_.name;
+  if (config_.is_anonymous) {
+    return warn("unsigned", what + " without credentials; if the bucket is not public, remove " +
+                                key + ".anonymous");
   }
+  if (!is_signed) {
+    return warn("unsigned", what + ", and this node has no credentials for it; set " + key +
+                                ".credentials_file or instance_role");
+  }
+  if (const std::string doubt = credentials_doubt(); !doubt.empty())
+    return warn(code, what + ": " + doubt);
   warn(code, what + " with the credentials from " + credentials_->description() +
-                 "; check that they are valid and have access to bucket " + config_.bucket);
+                 "; check that they are valid and have access to bucket " + config_.bucket +
+                 ", or set " + key + ".anonymous if it is public");
 }
 
 Error StoreClient::failure(boost::system::error_code error) const {

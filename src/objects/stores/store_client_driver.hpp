@@ -67,6 +67,7 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
   /// What a client is told about a request that got no complete response.
   [[nodiscard]] Error failure(boost::system::error_code error) const;
   [[nodiscard]] bool takes_writes();
+  [[nodiscard]] std::string credentials_doubt();
   void reread_credentials();
   /// Later requests fail, and the services are not used again.
   void stop();

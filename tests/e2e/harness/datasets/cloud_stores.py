@@ -23,6 +23,7 @@ from ..runner.cases import Skip, expect_equal
 from ..servers.objects import BACKED, write_private
 from .mock_aws import s3_error
 
+MODIFIED = "Mon, 01 Jan 2024 00:00:00 GMT"
 SECRET = "a secret+of/the&client"
 
 
@@ -114,11 +115,14 @@ class MockGcs(CloudStore):
     def __init__(self, scratch):
         super().__init__(scratch)
         self.config = {"provider": "gcs", "endpoint": self.endpoint}
-        self._objects = {}
+        self._objects, self._is_public = {}, False
+
+    def make_public(self):
+        self._is_public = True
 
     def put(self, key, content):
         self._objects[key] = content, {
-            "ETag": f'"{hashlib.md5(content).hexdigest()}"', "Last-Modified": "Mon, 01 Jan 2024 00:00:00 GMT",
+            "ETag": f'"{hashlib.md5(content).hexdigest()}"', "Last-Modified": MODIFIED,
             "x-goog-generation": str(time.time_ns() // 1000), "x-goog-stored-content-length": str(len(content)),
             "x-goog-stored-content-encoding": "identity", "x-goog-meta-color": "red"}
         if self.keeps_versions:
@@ -127,10 +131,13 @@ class MockGcs(CloudStore):
 
     def serve(self, request):
         if "authorization" not in request.headers:
-            return s3_error(403, "AccessDenied")
-        if request.headers["authorization"] not in self.identity.valid:
+            if not self._is_public:
+                return s3_error(403, "AccessDenied")
+        elif request.headers["authorization"] not in self.identity.valid:
             return s3_error(401, "AuthenticationRequired")
         key = urllib.parse.unquote(request.path.removeprefix(f"/{BACKED}")[1:])
+        if not key and request.method == "HEAD":
+            return s3_error(403, "AccessDenied")  # roles/storage.objectViewer lacks storage.buckets.get
         if not key:
             return self._list({name: values[0] for name, values in request.query.items()})
         if key not in self._objects:
@@ -166,6 +173,59 @@ class MockGcs(CloudStore):
             f"<ListBucketResult xmlns='http://doc.s3.amazonaws.com/2006-03-01'>{xml}</ListBucketResult>").encode())
 
 
+class MockDataLake(CloudStore):
+    """A public container of an account with a hierarchical namespace, which Azurite cannot be.
+
+    Microsoft's "List Blobs": a listing without a delimiter sorts `/` lowest, and has each directory as an empty blob."""
+
+    scheme = "az"
+
+    def __init__(self, scratch):
+        super().__init__(scratch)
+        self.config = {"provider": "azure", "endpoint": f"{self.endpoint}/account"}
+        self._objects = {}
+
+    def put(self, key, content):
+        self._objects[key] = content
+        self._objects |= {key[:at]: None for at, character in enumerate(key) if character == "/"}
+        return content
+
+    def _etag(self, key):
+        return "0x8D" + hashlib.md5(self._objects[key] or b"").hexdigest()[:13].upper()
+
+    def serve(self, request):
+        query = {name: values[0] for name, values in request.query.items()}
+        if query.get("comp") == "list":
+            return self._list(query)
+        key = urllib.parse.unquote(request.path.removeprefix(f"/account/{BACKED}/"))
+        if self._objects.get(key) is None:
+            return s3_error(404, "BlobNotFound")
+        return ranged(request, self._objects[key], {"ETag": f'"{self._etag(key)}"', "Last-Modified": MODIFIED})
+
+    def _list(self, query):
+        prefix, has_delimiter = query.get("prefix", ""), "delimiter" in query
+        names = [key for key in self._objects if key.startswith(prefix)]
+        if has_delimiter:
+            names = sorted(key + "/" * (self._objects[key] is None) for key in names if "/" not in key[len(prefix):])
+        else:
+            names.sort(key=lambda key: key.replace("/", "\0"))
+        marker, scope = query.get("marker"), f"{prefix}!{has_delimiter}!"
+        if marker and not (marker.startswith(scope) and marker.removeprefix(scope).isdigit()):
+            return s3_error(400, "InvalidQueryParameterValue")
+        first = int(marker.removeprefix(scope)) if marker else 0
+        end = first + min(int(query["maxresults"]), self.page_entries)
+        entries = "".join(
+            f"<BlobPrefix><Name>{escape(name)}</Name></BlobPrefix>" if name.endswith("/") else
+            f"<Blob><Name>{escape(name)}</Name><Properties><Last-Modified>{MODIFIED}</Last-Modified>"
+            f"<Etag>{self._etag(name)}</Etag>"
+            f"<ResourceType>{'directory' if self._objects[name] is None else 'file'}</ResourceType>"
+            f"<Content-Length>{len(self._objects[name] or b'')}</Content-Length></Properties></Blob>"
+            for name in names[first:end])
+        return Response(200, {"Content-Type": "application/xml"}, (
+            f"<EnumerationResults><Blobs>{entries}</Blobs>"
+            f"<NextMarker>{escape(scope) + str(end) if end < len(names) else ''}</NextMarker></EnumerationResults>").encode())
+
+
 class Azurite(CloudStore):
     scheme = "az"
     throttled = s3_error(503, "ServerBusy", {"x-ms-error-code": "ServerBusy"})
@@ -198,9 +258,15 @@ class Azurite(CloudStore):
             self._versions[snapshot["etag"]] = snapshot["x-ms-snapshot"]
         return content
 
-    def sas(self):
+    def make_public(self):
+        """Azurite takes no token for Set Container ACL, so the container is made anew. Call this before put()."""
+        self._ask("DELETE", f"/{self.account}/{BACKED}?restype=container",
+                  {"Authorization": "Bearer " + new_token(), "x-ms-version": "2021-12-02"})
+        self._create("?restype=container", {"x-ms-blob-public-access": "container"})
+
+    def sas(self, expiry="2099-01-01T00:00:00Z"):
         """A service SAS to read and list the container."""
-        fields = {"sp": "rl", "se": "2099-01-01T00:00:00Z", "sv": "2020-12-06", "sr": "c"}
+        fields = {"sp": "rl", "se": expiry, "sv": "2020-12-06", "sr": "c"}
         text = "\n".join([fields["sp"], "", fields["se"], f"/blob/{self.account}/{BACKED}", "", "", "", fields["sv"], "c",
                           *[""] * 7])
         signature = hmac.digest(base64.b64decode(self.key), text.encode(), "sha256")
