@@ -137,6 +137,10 @@ kubernetes:                     # events on waggled's pod; empty names are taken
   node: ""
   startup_taint: ""             # the key of a taint that is removed from the Node once waggled is ready
   bypass_file: ""               # the file of `waggle containerd apply --bypass-file`
+  pins: false                   # follow the resource Pin
+  pin_quota: 50%                # what the Pins of one namespace may hold: a size, or a share of the cache's quota
+  pins_wait: 0                  # how long after the start startup_taint waits for this node's Pins and preload
+  preload: ""                   # a JSON list of what is fetched at each start and kept pinned: '["hf:Qwen/Qwen3-8B"]'
   zone_label: ""                # the Node's label that fills an empty node.zone, such as topology.kubernetes.io/zone
 
 log:

@@ -1,32 +1,43 @@
 // Entries by blob, so that each one is written to disk by itself.
 #include "cache/pin_table.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace waggle::cache {
+
+namespace {
+
+/// Release 0.5.0 takes it for a part of the name, and so keeps the line.
+constexpr char owner_separator = '\t';
+
+}  // namespace
 
 void PinTable::load(const Digest& blob, std::string_view text) {
   Entry& entry = entries_[blob];
   entry.is_bare = text.empty();
   while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    const std::string_view line = text.substr(0, end);
+    const bool is_whole = text.contains('\n');
+    std::string_view rest = mirror::take_until(text, '\n');
+    const std::string_view line = mirror::take_until(rest, owner_separator);
+    const std::string owner(rest);
     const std::size_t space = line.find(' ');
     const auto root = Digest::parse(line.substr(0, space));
-    if (root && space != std::string_view::npos && end != std::string_view::npos) {
-      const std::string name(line.substr(space + 1));
-      const std::size_t at = name.find("@sha256:");
-      const ImagePin unversioned{*root, name.substr(0, at)};
-      if (at != std::string::npos && entry.images.contains(unversioned)) {
-        entry.fixed_versions[unversioned] = name.substr(at + 1);
-      } else {
-        entry.images.insert({*root, name});
-      }
-    } else {
+    if (!root || space == std::string_view::npos || !is_whole) {
       entry.is_bare = true;
+      continue;
     }
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string name(line.substr(space + 1));
+    const std::size_t at = name.find("@sha256:");
+    const ImagePin unversioned{*root, name.substr(0, at)};
+    if (owner.empty() && at != std::string::npos && holds_for({}, unversioned, blob)) {
+      entry.fixed_versions[unversioned] = name.substr(at + 1);
+    } else {
+      entry.images[{*root, name}].insert(owner);
+    }
   }
 }
 
@@ -52,8 +63,8 @@ void PinTable::group_bare_pins(const References& references) {
   }
 }
 
-void PinTable::add(const ImagePin& image, const Digest& blob) {
-  if (entries_[blob].images.insert(image).second) changed_.insert(blob);
+void PinTable::add(const ImagePin& image, const Digest& blob, const std::string& owner) {
+  if (entries_[blob].images[image].insert(owner).second) changed_.insert(blob);
 }
 
 void PinTable::fix(const ImagePin& image, const Digest& blob, const std::string& version) {
@@ -65,17 +76,26 @@ bool PinTable::is_fixed(const ImagePin& image, const Digest& blob) const {
   return entry != entries_.end() && entry->second.fixed_versions.contains(image);
 }
 
-bool PinTable::remove(const Filter& matches) {
+bool PinTable::Entry::remove(const Filter& matches, const std::string& owner) {
+  bool found = false;
+  for (auto& [image, owners] : images) {
+    if (!owners.contains(owner) || !matches(image)) continue;
+    found = true;
+    owners.erase(owner);
+    if (owner.empty()) fixed_versions.erase(image);
+  }
+  std::erase_if(images, [](const auto& image) { return image.second.empty(); });
+  return found;
+}
+
+bool PinTable::remove(const Filter& matches, const std::string& owner) {
   bool found = false;
   for (auto entry = entries_.begin(); entry != entries_.end();) {
-    if (std::erase_if(entry->second.images, matches) > 0) {
+    if (entry->second.remove(matches, owner)) {
       found = true;
-      std::erase_if(entry->second.fixed_versions,
-                    [&](const auto& fixed) { return matches(fixed.first); });
       changed_.insert(entry->first);
     }
-    const bool is_held = entry->second.is_bare || !entry->second.images.empty();
-    entry = is_held ? std::next(entry) : entries_.erase(entry);
+    entry = entry->second.is_empty() ? entries_.erase(entry) : std::next(entry);
   }
   return found;
 }
@@ -88,7 +108,12 @@ void PinTable::remove_bare(const Digest& blob) {
 }
 
 void PinTable::remove_blob(const Digest& blob) {
-  if (entries_.erase(blob) > 0) changed_.insert(blob);
+  const auto entry = entries_.find(blob);
+  if (entry == entries_.end()) return;
+  entry->second.remove([](const ImagePin&) { return true; }, {});
+  entry->second.is_bare = false;
+  changed_.insert(blob);
+  if (entry->second.is_empty()) entries_.erase(entry);
 }
 
 std::set<Digest> PinTable::take_changed() { return std::exchange(changed_, {}); }
@@ -103,10 +128,38 @@ bool PinTable::holds(const ImagePin& image, const Digest& blob) const {
   return entry != entries_.end() && entry->second.images.contains(image);
 }
 
+bool PinTable::holds_for(const std::string& owner, const ImagePin& image,
+                         const Digest& blob) const {
+  return holds(image, blob) && entries_.at(blob).images.at(image).contains(owner);
+}
+
+std::set<std::string> PinTable::holders_of(const ImagePin& image,
+                                           const std::vector<Digest>& blobs) const {
+  if (blobs.empty() || !holds(image, blobs.front())) return {};
+  std::set<std::string> holders = entries_.at(blobs.front()).images.at(image);
+  std::erase_if(holders, [&](const std::string& owner) {
+    return !std::ranges::all_of(blobs,
+                                [&](const Digest& blob) { return holds_for(owner, image, blob); });
+  });
+  return holders;
+}
+
+std::map<std::string, ImagePin> PinTable::owners() const {
+  std::map<std::string, ImagePin> found;
+  for (const auto& [blob, entry] : entries_) {
+    for (const auto& [image, owners] : entry.images) {
+      for (const std::string& owner : owners) {
+        if (!owner.empty()) found.try_emplace(owner, image);
+      }
+    }
+  }
+  return found;
+}
+
 std::map<ImagePin, std::vector<Digest>> PinTable::images() const {
   std::map<ImagePin, std::vector<Digest>> images;
   for (const auto& [blob, entry] : entries_) {
-    for (const ImagePin& image : entry.images) images[image].push_back(blob);
+    for (const ImagePin& image : entry.images | std::views::keys) images[image].push_back(blob);
   }
   return images;
 }
@@ -123,14 +176,20 @@ std::vector<Digest> PinTable::blobs() const {
 
 std::set<ImagePin> PinTable::images_of(const Digest& blob) const {
   const auto entry = entries_.find(blob);
-  return entry == entries_.end() ? std::set<ImagePin>() : entry->second.images;
+  if (entry == entries_.end()) return {};
+  const auto images = entry->second.images | std::views::keys;
+  return {images.begin(), images.end()};
 }
 
 std::string PinTable::text_of(const Digest& blob) const {
   const Entry& entry = entries_.at(blob);
   std::string text = entry.is_bare && !entry.images.empty() ? "-\n" : "";
-  for (const ImagePin& image : entry.images)
-    text += image.root.to_string() + " " + image.name + "\n";
+  for (const auto& [image, owners] : entry.images) {
+    for (const std::string& owner : owners) {
+      text += image.root.to_string() + " " + image.name;
+      text += (owner.empty() ? "" : owner_separator + owner) + "\n";
+    }
+  }
   for (const auto& [image, version] : entry.fixed_versions)
     text += image.root.to_string() + " " + image.name + "@" + version + "\n";
   return text;

@@ -166,6 +166,10 @@ class KeyBinder {
     add("kubernetes.zone_label", text(config.kubernetes.zone_label));
     add("kubernetes.startup_taint", text(config.kubernetes.startup_taint));
     add("kubernetes.bypass_file", path(config.kubernetes.bypass_file, typed_));
+    add("kubernetes.pins", flag(config.kubernetes.pins));
+    add("kubernetes.pin_quota", size_or_percent(config.kubernetes.pin_quota));
+    add("kubernetes.preload", exact_text(config.kubernetes.preload));
+    add("kubernetes.pins_wait", duration(config.kubernetes.pins_wait));
 
     add("log.level", choice(config.log.level, {log_level_names.begin(), log_level_names.end()}));
     add("log.modules", text_map(config.log.modules));

@@ -176,6 +176,11 @@ struct Config {
     std::string zone_label;  ///< empty: the Node is not read
     std::string startup_taint;
     std::string bypass_file;
+    bool pins = false;  ///< follow the resource Pin
+    /// What the Pins of one namespace may hold, of the cache's quota.
+    SizeOrPercent pin_quota{.bytes = 0, .percent = 50, .is_percent = true};
+    std::string preload;   ///< a JSON list
+    Duration pins_wait{};  ///< of the startup taint
   } kubernetes;
   struct Log {
     std::string level = "info";

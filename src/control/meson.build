@@ -9,6 +9,20 @@ control_core_lib = static_library('waggle_control_core',
   dependencies: [node_core_dep])
 control_core_dep = declare_dependency(link_with: control_core_lib, dependencies: [node_core_dep, ops_core_dep])
 
+# The rules of declared pins, which the simulator runs too.
+declared_sources = files(
+  'declared/declared_pin.cpp',
+  'declared/pin_census.cpp',
+  'declared/pin_keeper.cpp',
+  'declared/pin_record.cpp',
+  'declared/pin_reporter.cpp',
+  'declared/pin_status.cpp',
+  'declared/reporter_role.cpp',
+)
+declared_lib = static_library('waggle_declared', declared_sources,
+  override_options: request_options, implicit_include_directories: false, dependencies: [node_dep])
+declared_dep = declare_dependency(link_with: declared_lib, dependencies: [node_dep])
+
 control_sources = files(
   'admin/admin_server_driver.cpp',
   'admin/admin_service_driver.cpp',
@@ -23,6 +37,10 @@ control_sources = files(
   'commands/command_sender.cpp',
   'commands/net_bench_driver.cpp',
   'commands/node_selector.cpp',
+  'declared/declared_pins_driver.cpp',
+  'declared/pin_jobs_driver.cpp',
+  'declared/pin_keeper_driver.cpp',
+  'declared/pin_reporter_driver.cpp',
   'doctor/diagnosis.cpp',
   'doctor/machine_facts_driver.cpp',
   'doctor/network_checks.cpp',

@@ -1,13 +1,10 @@
 // The command always has as_caller, so a pod never reads with the node's credentials.
 #include "csi/volume_request.hpp"
 
-#include "base/files/secret_text.hpp"
 #include "base/text.hpp"
-#include "base/user_text.hpp"
-#include "http/auth/auth_challenge.hpp"
-#include "http/auth/docker_config.hpp"
 #include "http/url.hpp"
 #include "naming/content_name.hpp"
+#include "naming/secret_authorization.hpp"
 #include "trees/file_names.hpp"
 
 #include <algorithm>
@@ -16,12 +13,7 @@ namespace waggle::csi {
 namespace {
 
 using mirror::FileError;
-using Authorization = mirror::FileResult<std::string>;
-
-std::string value_in(const Strings& strings, const char* key) {
-  const auto found = strings.find(key);
-  return found == strings.end() ? "" : std::string(mirror::trim_pasted(found->second));
-}
+using mirror::value_in;
 
 /// Separated by commas or line breaks.
 std::vector<std::string> list_in(const Strings& strings, const char* key) {
@@ -32,50 +24,6 @@ std::vector<std::string> list_in(const Strings& strings, const char* key) {
     items.emplace_back(mirror::trim_pasted(typed));
   std::erase(items, "");
   return items;
-}
-
-Authorization header_value(std::string text) {
-  if (printable_text(text) != text) return FileError{"the secret has a control character"};
-  return {boost::system::in_place_value, std::move(text)};
-}
-
-Authorization hub_authorization(const Strings& secrets) {
-  const char* key = secrets.contains("HF_TOKEN") ? "HF_TOKEN" : "token";
-  const mirror::ParsedToken parsed = mirror::parse_token(value_in(secrets, key));
-  if (!parsed.problem.empty())
-    return FileError{std::string(key) + " in the secret: " + parsed.problem};
-  return header_value(parsed.token.empty() ? "" : "Bearer " + parsed.token);
-}
-
-Authorization registry_authorization(const Strings& secrets, const mirror::ImageName& image) {
-  const std::string json = value_in(secrets, ".dockerconfigjson");
-  if (json.empty()) return header_value("");
-  std::string problem;
-  const auto config = mirror::DockerConfig::parse(json, &problem);
-  if (!config) return FileError{".dockerconfigjson in the secret: " + problem};
-  const auto login = config->find(image.registry, image.repository);
-  if (!login) return header_value("");
-  if (!login->registry_token.empty()) return header_value("Bearer " + login->registry_token);
-  return header_value(mirror::basic_authorization(login->username, login->password));
-}
-
-Authorization store_authorization(const Strings& secrets) {
-  const std::string key = value_in(secrets, "AWS_ACCESS_KEY_ID");
-  const std::string secret = value_in(secrets, "AWS_SECRET_ACCESS_KEY");
-  const std::string token = value_in(secrets, "AWS_SESSION_TOKEN");
-  if (key.empty() != secret.empty())
-    return FileError{"the secret needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};
-  return header_value(key.empty() ? ""
-                                  : mirror::basic_authorization(
-                                        key, token.empty() ? secret : secret + "\n" + token));
-}
-
-Authorization authorization_for(const mirror::ContentName& name, const Strings& secrets) {
-  if (std::holds_alternative<mirror::ModelReference>(name)) return hub_authorization(secrets);
-  if (const auto* image = std::get_if<mirror::ImageName>(&name))
-    return registry_authorization(secrets, *image);
-  const auto* objects = std::get_if<mirror::ObjectReference>(&name);
-  return objects != nullptr && !objects->is_url() ? store_authorization(secrets) : header_value("");
 }
 
 }  // namespace
@@ -97,7 +45,7 @@ mirror::FileResult<VolumeRequest> VolumeRequest::of(const std::string& directory
     return FileError{"volumeAttributes.source: " + (source.empty() ? "it is missing" : *problem) +
                      "; write hf:REPO[@REV], an artifact's name, s3://BUCKET/PREFIX or a URL"};
   }
-  const Authorization authorization = authorization_for(name, secrets);
+  const auto authorization = mirror::authorization_in_secret(name, secrets);
   if (!authorization) return authorization.error();
   VolumeRequest request{mirror::shown_name(name), "/api/v1/commands?verb=mount&as_caller=true",
                         *authorization};

@@ -7,6 +7,7 @@
 #include "control/admin/admin_server_driver.hpp"
 #include "control/admin/admin_service_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
+#include "control/declared/declared_pins_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
 #include "control/routes/operator_routes_driver.hpp"
@@ -215,6 +216,10 @@ void Daemon::open_admin(ConfigLoader loader) {
                                            *content_jobs_, *commands_, *admin_};
   snapshot_routes_ = std::make_unique<SnapshotRoutes>(executor, snapshot_deps, *admin_server_);
   add_publish_route(*admin_server_, *content_jobs_);
+  declared_pins_ =
+      std::make_unique<DeclaredPins>(PinDeps{executor, config_.config, *core_, *content_, *jobs_,
+                                             *content_jobs_, snapshot_routes_->reports()},
+                                     *discovery_, metrics_, draw_seed(random_));
 }
 
 void Daemon::open_lifecycle() {
@@ -248,6 +253,7 @@ int Daemon::run() {
   const ContainerdWatch containerd(executor, config, *core_, store_->files(), *content_);
   content_jobs_->restore_pause();
   jobs_->start(config.cache.scrub);
+  declared_pins_->start();
   store_->watch().start([this](const DiskStatus& status) { content_->disk_changed(status); });
   core_->pump();
   logger(LogModule::node)

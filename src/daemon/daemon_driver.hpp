@@ -24,6 +24,7 @@ class ContentJobs;
 class ContentPath;
 class CoreLoop;
 class DataStore;
+class DeclaredPins;
 class Discovery;
 class Lifecycle;
 class Listeners;
@@ -90,6 +91,7 @@ class Daemon {
   std::unique_ptr<AdminServer> admin_server_;
   std::unique_ptr<OperatorRoutes> operator_routes_;
   std::unique_ptr<SnapshotRoutes> snapshot_routes_;
+  std::unique_ptr<DeclaredPins> declared_pins_;
   std::unique_ptr<Lifecycle> lifecycle_;
 };
 

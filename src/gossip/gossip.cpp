@@ -368,6 +368,12 @@ void Gossip::set_advertised(TimePoint now, const std::vector<Endpoint>& endpoint
   impl_->settle(now);
 }
 
+void Gossip::set_zone(TimePoint now, const std::string& zone) {
+  WAGGLE_ASSERT(zone.size() <= limits::zone_bytes_max);
+  impl_->membership.set_zone(now, zone);
+  impl_->settle(now);
+}
+
 void Gossip::set_load(std::uint8_t load) { impl_->courier.set_load(load); }
 
 bool Gossip::send_app(TimePoint now, const NodeId& to, std::uint8_t kind, ByteView payload) {

@@ -158,6 +158,8 @@ class Gossip {
   /// Key rotation: the first key seals from now on, all open. When names or order changed the own
   /// record says so to everyone. @pre 1 or 2 keys
   void set_keys(TimePoint now, const KeyRing& keys);
+  /// Moves the node to this zone. @pre at most limits::zone_bytes_max bytes
+  void set_zone(TimePoint now, const std::string& zone);
   /// Advertises these addresses from now on; an unchanged list does nothing.
   /// @pre 1 to limits::member_addresses_max of them
   void set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints);

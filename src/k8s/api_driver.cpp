@@ -33,6 +33,7 @@ namespace asio = boost::asio;
 namespace beast = boost::beast;
 namespace http = beast::http;
 using Error = boost::system::error_code;
+using OnEvent = std::function<bool(std::string_view)>;
 using Stream = asio::ssl::stream<beast::tcp_stream>;
 
 constexpr std::uint64_t answer_bytes_max = 16 * 1024 * 1024;
@@ -61,10 +62,14 @@ struct ApiDriver::State {
       : executor(std::move(executor_in)), config(std::move(config_in)) {}
 
   [[nodiscard]] std::string request_text(const std::string& method, const std::string& path,
-                                         const std::string& body) const {
+                                         const std::string& body, bool is_watch = false) const {
     std::string text = mirror::request_start(method, path, config.host + ":" + config.port,
                                              "waggled/" WAGGLE_VERSION);
-    text += "Accept: application/json\r\nAuthorization: Bearer " + read_line(config.token_file);
+    text += "Accept: application/json";
+    if (config.only_metadata)
+      text += std::string(";as=PartialObjectMetadata") + (is_watch ? "" : "List") +
+              ";g=meta.k8s.io;v=v1";
+    text += "\r\nAuthorization: Bearer " + read_line(config.token_file);
     if (!body.empty()) {
       text += method == "PATCH" ? "\r\nContent-Type: application/merge-patch+json"
                                 : "\r\nContent-Type: application/json";
@@ -73,9 +78,20 @@ struct ApiDriver::State {
     return text + "\r\n\r\n" + body;
   }
 
-  /// @param is_watch  the answer ends with the first piece of its body, whatever that says
+  /// Hands over the complete lines of `body`, and removes them. @return false to end the watch
+  [[nodiscard]] bool take_events(std::string& body, const OnEvent& on_event) const {
+    std::string_view rest = body;
+    while (alive && rest.contains('\n')) {
+      if (!on_event(mirror::take_until(rest, '\n'))) return false;
+    }
+    body.erase(0, body.size() - rest.size());
+    return alive;
+  }
+
+  /// @param on_event  set for a watch
   static asio::awaitable<Result<ApiAnswer>> ask(std::shared_ptr<State> self, std::string request,
-                                                bool is_watch) {
+                                                OnEvent on_event) {
+    const bool is_watch = on_event != nullptr;
     Error error;
     auto token = asio::redirect_error(asio::use_awaitable, error);
     asio::ssl::context trust(asio::ssl::context::tls_client);
@@ -99,26 +115,27 @@ struct ApiDriver::State {
     co_await asio::async_write(*stream, asio::buffer(request), token);
     beast::flat_buffer buffer;
     http::response_parser<http::string_body> parser;
-    parser.body_limit(answer_bytes_max);
+    parser.body_limit(is_watch ? UINT64_MAX : answer_bytes_max);
     while (!error && !(is_watch ? parser.is_header_done() : parser.is_done()))
       co_await http::async_read_some(*stream, buffer, parser, token);
     if (error) co_return error;
     const unsigned status = parser.get().result_int();
     if (const auto refused = error_of(status)) co_return refused;
-    if (!parser.is_done()) {
-      lowest.expires_after(std::chrono::seconds(watch_seconds) + self->config.timeout);
+    lowest.expires_after(std::chrono::seconds(watch_seconds) + self->config.timeout);
+    while (is_watch && self->take_events(parser.get().body(), on_event) && !parser.is_done()) {
+      if (parser.get().body().size() > answer_bytes_max) co_return K8sError::malformed;
       co_await http::async_read_some(*stream, buffer, parser, token);
-      if (error && error != http::error::body_limit && error != http::error::end_of_stream)
-        co_return error;
+      if (error == http::error::end_of_stream) break;
+      if (error) co_return error;
     }
     co_return ApiAnswer{status, std::move(parser.get().body())};
   }
 
-  static asio::awaitable<void> run(std::shared_ptr<State> self, std::string request, bool is_watch,
-                                   Callback done) {
+  static asio::awaitable<void> run(std::shared_ptr<State> self, std::string request,
+                                   OnEvent on_event, Callback done) {
     const TimePoint began = steady_now();
-    auto answer = co_await ask(self, std::move(request), is_watch);
-    if (is_watch) co_await sleep_for(began + watch_min - steady_now());
+    auto answer = co_await ask(self, std::move(request), on_event);
+    if (on_event) co_await sleep_for(began + watch_min - steady_now());
     if (self->alive) done(std::move(answer));
   }
 
@@ -146,17 +163,24 @@ std::string ApiDriver::token() const { return read_line(state_->config.token_fil
 void ApiDriver::async_request(std::string method, std::string path, std::string body,
                               Callback done) {
   spawn(state_->executor,
-        State::run(state_, state_->request_text(method, path, body), false, std::move(done)));
+        State::run(state_, state_->request_text(method, path, body), nullptr, std::move(done)));
 }
 
 void ApiDriver::async_watch(std::string path, std::string version,
                             std::function<void(Result<void>)> done) {
-  path +=
-      "&watch=true&timeoutSeconds=" + std::to_string(watch_seconds) + "&resourceVersion=" + version;
+  async_events(
+      std::move(path) + "&resourceVersion=" + std::move(version),
+      [](std::string_view) { return false; }, std::move(done));
+}
+
+void ApiDriver::async_events(std::string target, std::function<bool(std::string_view)> on_event,
+                             std::function<void(Result<void>)> done) {
+  target += "&watch=true&timeoutSeconds=" + std::to_string(watch_seconds);
   const Callback ended = [done = std::move(done)](const Result<ApiAnswer>& answer) {
     done(answer ? Result<void>() : answer.error());
   };
-  spawn(state_->executor, State::run(state_, state_->request_text("GET", path, {}), true, ended));
+  spawn(state_->executor, State::run(state_, state_->request_text("GET", target, {}, true),
+                                     std::move(on_event), ended));
 }
 
 }  // namespace waggle::k8s

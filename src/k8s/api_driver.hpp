@@ -1,5 +1,5 @@
-// The Kubernetes API as a pod reaches it: service account token, its CA, a few small requests and
-// one watch. Everything is optional: a node without it works.
+// The Kubernetes API as a pod reaches it: service account token, its CA, small requests and
+// watches. Everything is optional: a node without it works.
 #pragma once
 
 #include "base/error.hpp"
@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace waggle::k8s {
 
@@ -20,6 +21,7 @@ struct ApiConfig {
   std::string token_file = "/var/run/secrets/kubernetes.io/serviceaccount/token";
   std::string ca_file = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt";
   Duration timeout = std::chrono::seconds(10);  ///< of a whole request; of a watch's first answer
+  bool only_metadata = false;  ///< lists and watches leave out the rest of each object
 };
 /// From KUBERNETES_SERVICE_HOST and _PORT; nullopt outside of a pod.
 [[nodiscard]] std::optional<ApiConfig> api_of_this_pod();
@@ -47,6 +49,11 @@ class ApiDriver {
   /// Waits until something changes behind a list's path after `version`, or the server ends the
   /// watch (5 minutes), and a second at least. Errors as above: ask again later.
   void async_watch(std::string path, std::string version, std::function<void(Result<void>)> done);
+
+  /// Passes on each event of a watch, one line of JSON, until `on_event` returns false or the
+  /// server ends the watch. @param target  of a list, with a query that has the resource version
+  void async_events(std::string target, std::function<bool(std::string_view)> on_event,
+                    std::function<void(Result<void>)> done);
 
   /// The present token; empty when it cannot be read.
   [[nodiscard]] std::string token() const;

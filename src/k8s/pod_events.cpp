@@ -30,6 +30,8 @@ Words words_of(PodEventKind kind) {
       return {"P2PDisconnected", "Warning", "disconnected"};
     case PodEventKind::bypassed:
       return {"P2PBypassed", "Warning", "bypassed"};
+    case PodEventKind::preload:
+      return {"PreloadFailed", "Warning", "preload"};
     case PodEventKind::failed:
       break;
   }
@@ -70,11 +72,17 @@ void PodEvents::see(TimePoint now, const ClusterState& cluster, const std::strin
   }
   if (cluster.from_peers > 0 && !std::exchange(active_, true))
     say(PodEventKind::active, "waggle received content from other nodes", clock);
-  const bool is_new = std::exchange(bypass_, cluster.bypass) != cluster.bypass;
-  if (!bypass_.empty() && (is_new || now - bypass_said_at_ >= bypass_period)) {
-    bypass_said_at_ = now;
-    say(PodEventKind::bypassed, "image pulls bypass waggle: " + bypass_, clock);
-  }
+  say_lasting(PodEventKind::bypassed, "image pulls bypass waggle: ", cluster.bypass, clock);
+  say_lasting(PodEventKind::preload, "cannot preload ", cluster.preload_problem, clock);
+}
+
+void PodEvents::say_lasting(PodEventKind kind, const char* start, const std::string& problem,
+                            const std::string& clock) {
+  Lasting& last = lasting_[kind];
+  const bool is_new = std::exchange(last.problem, problem) != problem;
+  if (problem.empty() || (!is_new && now_ - last.said_at < bypass_period)) return;
+  last.said_at = now_;
+  say(kind, start + problem, clock);
 }
 
 void PodEvents::say(PodEventKind kind, std::string message, const std::string& clock) {

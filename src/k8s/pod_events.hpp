@@ -22,6 +22,7 @@ enum class PodEventKind : std::uint8_t {
   disconnected,  ///< Warning P2PDisconnected: no other member answers any more
   failed,        ///< Warning P2PFailed: nobody was found for a minute
   bypassed,      ///< Warning P2PBypassed: the container runtime does not pull through waggle
+  preload,       ///< Warning PreloadFailed: an entry of kubernetes.preload cannot be fetched
 };
 
 /// The node's view of the cluster at one moment.
@@ -31,6 +32,7 @@ struct ClusterState {
   bool expects_others = false;   ///< the join hints name other nodes, or may still do so
   std::uint64_t from_peers = 0;  ///< bytes received from other nodes so far
   std::string bypass{};          ///< see bypass_cause()
+  std::string preload_problem{};
 };
 
 /// One request to the API.
@@ -48,7 +50,7 @@ class PodEvents {
  public:
   static constexpr Duration repeat_after = std::chrono::minutes(1);
   static constexpr Duration patience = std::chrono::minutes(1);
-  /// Kubernetes deletes an event after an hour, and a bypass lasts.
+  /// Kubernetes deletes an event after an hour, and a bypass or a failed preload lasts.
   static constexpr Duration bypass_period = std::chrono::minutes(30);
   static constexpr BackoffPolicy retry_policy{std::chrono::seconds(2), std::chrono::minutes(5)};
 
@@ -74,7 +76,14 @@ class PodEvents {
     PodEventKind kind;
     std::uint32_t count;
   };
+  /// A problem as it was last said.
+  struct Lasting {
+    std::string problem;
+    TimePoint said_at;
+  };
   void say(PodEventKind kind, std::string message, const std::string& clock);
+  void say_lasting(PodEventKind kind, const char* start, const std::string& problem,
+                   const std::string& clock);
   [[nodiscard]] PodEventRequest request_for(PodEventKind kind, const Event& event) const;
 
   PodIdentity pod_;
@@ -84,8 +93,7 @@ class PodEvents {
   bool connected_ = false;
   bool had_others_ = false;  ///< was ready with at least one other member
   bool active_ = false;
-  std::string bypass_;
-  TimePoint bypass_said_at_;
+  std::map<PodEventKind, Lasting> lasting_;
   std::map<PodEventKind, Event> events_;
   std::optional<Asked> asked_;
   Backoff backoff_{retry_policy};

@@ -36,7 +36,8 @@ std::optional<PodIdentity> identity_of_token(std::string_view token) {
   if (!claims.is_object()) return std::nullopt;
   PodIdentity identity{
       text_at(claims, "/kubernetes.io/namespace"), text_at(claims, "/kubernetes.io/pod/name"),
-      text_at(claims, "/kubernetes.io/pod/uid"), text_at(claims, "/kubernetes.io/node/name")};
+      text_at(claims, "/kubernetes.io/pod/uid"), text_at(claims, "/kubernetes.io/node/name"),
+      text_at(claims, "/kubernetes.io/serviceaccount/name")};
   if (identity.namespace_name.empty()) return std::nullopt;
   return identity;
 }

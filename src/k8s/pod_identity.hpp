@@ -12,6 +12,7 @@ struct PodIdentity {
   std::string pod;
   std::string uid;   ///< `kubectl describe pod` shows only events that name it
   std::string node;  ///< since Kubernetes 1.30, else empty
+  std::string service_account{};
 };
 
 /// The claims of a bound service account token. It is not verified: it is our own.

@@ -3,4 +3,5 @@ naming_sources = files(
   'content_name.cpp',
   'object_reference.cpp',
   'publication_name.cpp',
+  'secret_authorization.cpp',
 )

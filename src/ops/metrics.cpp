@@ -131,6 +131,8 @@ struct Metrics::Impl {
       gauges("runtime_bypassed",
              "1 if the container runtime is known not to pull through waggle, otherwise 0")
           .Add({});
+  Family<Gauge>& declared_pins =
+      gauges("declared_pins", "Pins and preload entries that select this node, by their state");
   Gauge& paused = gauges("paused", "1 while transfers with peers are paused, otherwise 0").Add({});
   Gauge& objects_synced =
       gauges("objects_synced", "1 once this node has the table of local buckets, otherwise 0")
@@ -355,6 +357,12 @@ void Metrics::count_download(DownloadOutcome outcome) {
 }
 
 void Metrics::set_bypassed(bool is_bypassed) { impl_->bypassed.Set(is_bypassed ? 1 : 0); }
+
+void Metrics::set_declared_pins(std::size_t ready, std::size_t fetching, std::size_t failed) {
+  for (const auto& [state, count] :
+       {std::pair("ready", ready), {"fetching", fetching}, {"failed", failed}})
+    impl_->declared_pins.Add({{"state", state}}).Set(static_cast<double>(count));
+}
 
 void Metrics::count_fallback() { impl_->fallbacks.Increment(); }
 

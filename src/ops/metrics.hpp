@@ -65,6 +65,8 @@ class Metrics {
   void set_levels(const CoreLevels& levels);
   void set_clients(const mirror::ClientStats& clients);
   void set_bypassed(bool is_bypassed);
+  /// The Pins and preload entries that select this node.
+  void set_declared_pins(std::size_t ready, std::size_t fetching, std::size_t failed);
   /// Bytes by where they came from; what a restart kept counts as local.
   void add_bytes(Protocol protocol, ByteSource source, std::uint64_t bytes);
   /// The bytes from `source`, summed over all protocols.

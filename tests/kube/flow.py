@@ -30,18 +30,23 @@ def values():
         "upstream": {"registries": {HOST: {"endpoint": f"http://{REGISTRY}"}}}, "transfer": {"threads": 1}}})
 
 
-def start_cluster(context):
-    """(lab, control plane, nodes), all nodes ready for pods."""
+def start_cluster(context, count=NODES):
+    """(lab, control plane, nodes), `count` nodes ready for pods."""
     lab = Lab(context, NODES)
     control = ControlPlane(lab.control_host, CONTROL).start(lab.addresses).start_controllers().start_dns()
-    machines = lab.start_nodes(KubeNode, control=control)
-    names = [f"node/{name}" for name in lab.addresses]
+    return lab, control, add_nodes(lab, control, count)
+
+
+def add_nodes(lab, control, count):
+    """Returns all nodes, when they are ready for pods."""
+    machines = lab.start_nodes(KubeNode, count, control=control)
+    names = [f"node/{machine.name}" for machine in machines]
     wait_for(lambda: control.try_kubectl("get", *names), 120, "the nodes are registered", every=0.5)
     control.kubectl("wait", "--for=condition=Ready", *names, "--timeout=120s")
     for machine in machines:
         wait_for(lambda machine=machine: API_SERVICE in machine.run("iptables-save", "-t", "nat"), 120,
                  f"kube-proxy of {machine.name} leads to the API", every=0.5)
-    return lab, control, machines
+    return machines
 
 
 def write_state(lab, control):

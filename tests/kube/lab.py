@@ -45,8 +45,9 @@ class Lab:
         with self._registry_host.inside():
             self.registry.push(image)
 
-    def start_nodes(self, kind=Machine, **options):
-        for name, address in self.addresses.items():
+    def start_nodes(self, kind=Machine, count=None, **options):
+        """The next `count` nodes, or all the others. Returns all that run."""
+        for name, address in list(self.addresses.items())[len(self.nodes):][:count]:
             node = kind(self.host(name, address)).start(**options)
             hosts = node.path(f"/etc/containerd/certs.d/{HOST}")
             os.makedirs(hosts)

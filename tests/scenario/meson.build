@@ -30,3 +30,7 @@ endif
 scenario = executable('scenario', scenario_sources, override_options: 'unity=off',
   dependencies: [sim_dep, unit_deps])
 test('scenario', scenario, timeout: 600)
+# A program of its own, because these cores use the node's parsers of names and of JSON.
+scenario_pins = executable('scenario_pins', 'pins_test.cpp', '../sim/pins/pin_api.cpp', '../sim/pins/pin_world.cpp',
+  override_options: request_options, dependencies: [declared_dep, sim_dep, unit_deps])
+test('scenario_pins', scenario_pins, timeout: 600)

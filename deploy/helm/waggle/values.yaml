@@ -77,7 +77,7 @@ objects:
   replicas: 2                    # copies of each object of a local bucket
   uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
   # Backed buckets, by the name that clients use. Of each: provider (s3, gcs or azure), endpoint, bucket, region, revalidate,
-  # staleIfError, addressing, keepUploads, readOnly, instanceRole, and existingSecret with a credentials file under `key`
+  # staleIfError, addressing, keepUploads, readOnly, instanceRole, anonymous, and existingSecret with a credentials file under `key`
   # (credentials). For workload identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
   buckets: {}
@@ -85,7 +85,15 @@ objects:
   #   trainer: { read: ["data"], write: ["scratch/team-a/"] }
   grants: {}
 
-# Models or images that each node fetches and pins when its pod starts. For example:
+# The resource Pin, with which a team keeps a model or an image on the nodes that it selects: docs/guide/pins.md.
+pins:
+  enabled: false
+  installCRD: true               # false: an administrator has applied files/pin-crd.yaml
+  labelNodes: true               # allows `spec.labelNodes`, for which each pod may patch its Node
+  quota: ""                      # what the Pins of one namespace may hold on a node: a size, or a share of the cache; "" = 50%
+  startupWait: ""                # how long startupTaint waits for a node's Pins and `preload`, as 10m; "" = not at all
+
+# Models or images that each node fetches when its pod starts, and pins while they are listed. For example:
 #   - hf:Qwen/Qwen3-8B
 #   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
 preload: []

@@ -59,7 +59,7 @@ ops::StatusInfo AdminService::status() {
   ops::StatusInfo status = status_view(core_.now(), core_.distributor(), self_);
   status.version = WAGGLE_VERSION;
   status.name = config_.config.node.name;
-  status.zone = config_.config.node.zone;
+  status.zone = core_.distributor().gossip().find(core_.distributor().self())->zone;
   status.cluster = valid_utf8(config_.config.cluster.name);
   status.data_dir = config_.config.node.data_dir;
   status.listeners = {{"mirror", {}}, {"huggingface", {}}, {"objects", {}}};

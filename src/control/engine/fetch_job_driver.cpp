@@ -65,7 +65,8 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
   asio::awaitable<void> run() {
     JobOutcome outcome;
     do {
-      outcome = co_await run_once();
+      auto step = request_.options.order.only_resolves ? resolve_once() : run_once();
+      outcome = co_await std::move(step);
     } while (outcome && core_.runs_again(*outcome));
     for (const SnapshotPtr& lost : early_releases_.end(!outcome))
       core_.progress().warn(lost->pin.name + "@" + key_digits_of(lost->version) +
@@ -74,6 +75,20 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     for (const auto& source : sources_) source->ended();
     if (request_.done) request_.done(outcome ? nullptr : result_);
     deps_.core.waits().notify();
+  }
+
+  /// Its result is a snapshot without blobs.
+  JobStep resolve_once() {
+    sources_ = request_.sources(context_);
+    JobVersion version;
+    JobOutcome outcome = co_await current().resolve(&version);
+    if (!outcome) outcome = blobs_.stopped();
+    core_.end_round();
+    result_ =
+        std::make_shared<const Snapshot>(Snapshot{.pin = version.outline.pin,
+                                                  .version = version.outline.version,
+                                                  .bytes = core_.progress().at(steady_now()).size});
+    co_return outcome;
   }
 
   JobStep run_once() {
@@ -117,7 +132,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     if (!outcome) outcome = co_await reserve(version, builder);
     if (!outcome && request_.target)
       outcome = co_await request_.target->open(&version->tree, &core_.progress());
-    if (outcome) core_.fail(about(current().subject(), outcome)->problem);
+    if (outcome) core_.fail(*about(current().subject(), outcome));
     begin_files();
     if (core_.window() != nullptr) spawn_own(follow_positions());
     const auto is_idle = [this] { return core_.is_idle(); };
@@ -166,8 +181,9 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
           continue;
         if (!early_releases_.release_next(version->spare)) {
           static_cast<void>(early_releases_.end(false));  // nothing has been evicted
-          co_return room_problem(inventory, bytes, need.tree_bytes) +
-              builder->room_advice(*version);
+          co_return Trouble(
+              room_problem(inventory, bytes, need.tree_bytes) + builder->room_advice(*version),
+              FailureCause::no_room);
         }
       } else {
         const auto may_retry = [&] { return deps_.table.may_retry(options.job); };

@@ -148,7 +148,8 @@ JobStep JobBlobs::kept(Digest digest, std::uint64_t size) {
 Trouble JobBlobs::not_kept(std::uint64_t bytes) const {
   const bool may_work = bytes <= std::min(reread_bytes_max, deps_.core.inventory().room_bytes()) &&
                         !deps_.core.is_paused();
-  return {deps_.why_not_kept(bytes), may_work ? Trouble::Retry::later : Trouble::Retry::never};
+  return {deps_.why_not_kept(bytes), FailureCause::no_room,
+          may_work ? Trouble::Retry::later : Trouble::Retry::never};
 }
 
 boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs, bool doubts_all) {

@@ -155,7 +155,7 @@ void JobCore::end_attempt(TimePoint now, std::size_t file, const JobOutcome& out
       return;
     }
     WAGGLE_ASSERT(!outcome->problem.empty());
-    fail(outcome->problem);
+    fail(*outcome);
   } else {
     count(now, file, sizes_[file], false);
   }
@@ -189,8 +189,7 @@ void JobCore::end_round() {
 }
 
 bool JobCore::runs_again(const Trouble& trouble) {
-  if (trouble.retry != Trouble::Retry::at_once || is_second_run_ || is_unwanted_)
-    fail(trouble.problem);
+  if (trouble.retry != Trouble::Retry::at_once || is_second_run_ || is_unwanted_) fail(trouble);
   if (has_failed()) return false;
   is_second_run_ = true;
   is_finishing_ = false;

@@ -75,7 +75,7 @@ class JobCore {
   void end_round();
 
   /// No file begins afterwards. The first problem is kept.
-  void fail(const std::string& problem) { progress_->fail({}, problem); }
+  void fail(const Trouble& trouble) { progress_->fail({}, trouble.problem, trouble.cause); }
   /// The rounds have ended with this trouble. Fails the job, unless all of them may run once more.
   [[nodiscard]] bool runs_again(const Trouble& trouble);
   /// From now on the job changes pins and mounts, and cannot be stopped.

@@ -28,14 +28,24 @@ void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> prog
 }
 
 std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
-                                            const cache::PinTable::Filter& matches) {
+                                            const cache::PinTable::Filter& matches,
+                                            const std::string& owner) {
   const std::vector<Digest> before = pins.table().blobs();
   bool found = false;
-  pins.change([&](cache::PinTable& table) { found = table.remove(matches); });
+  pins.change([&](cache::PinTable& table) { found = table.remove(matches, owner); });
   if (!found) return std::nullopt;
   std::set<Digest> released(before.begin(), before.end());
   std::erase_if(released, [&](const Digest& blob) { return pins.table().is_pinned(blob); });
   return released;
+}
+
+std::set<std::string> owners_matching(const PinsDriver& pins,
+                                      const cache::PinTable::Filter& matches) {
+  std::set<std::string> owners;
+  for (const auto& [owner, image] : pins.table().owners()) {
+    if (matches(image)) owners.insert(owner);
+  }
+  return owners;
 }
 
 void end_unpinning(const JobDeps& deps, std::set<Digest> released,

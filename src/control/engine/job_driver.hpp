@@ -92,7 +92,11 @@ class CacheJob {
 void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> progress);
 /// @return the blobs that have lost their last pin; nullopt if no pin matches
 [[nodiscard]] std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
-                                                          const cache::PinTable::Filter& matches);
+                                                          const cache::PinTable::Filter& matches,
+                                                          const std::string& owner = {});
+/// The owners that pin a matching image.
+[[nodiscard]] std::set<std::string> owners_matching(const PinsDriver& pins,
+                                                    const cache::PinTable::Filter& matches);
 /// Ends `progress`, whose size is that of these blobs, which have lost their last pin.
 void end_unpinning(const JobDeps& deps, std::set<Digest> released,
                    std::shared_ptr<JobProgress> progress);

@@ -23,8 +23,10 @@ void JobProgress::add_fetched(TimePoint now, std::uint64_t bytes) {
   progress_.have_bytes += bytes;
 }
 
-void JobProgress::fail(const std::string& subject, const std::string& problem) {
-  if (!has_failed()) progress_.problem = subject.empty() ? problem : subject + ": " + problem;
+void JobProgress::fail(const std::string& subject, const std::string& problem, FailureCause cause) {
+  if (has_failed()) return;
+  progress_.problem = subject.empty() ? problem : subject + ": " + problem;
+  cause_ = cause;
 }
 
 void JobProgress::warn(const std::string& text) {

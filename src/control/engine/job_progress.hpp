@@ -2,6 +2,7 @@
 // also after the job is gone.
 #pragma once
 
+#include "base/failure_cause.hpp"
 #include "base/time.hpp"
 #include "ops/commands.hpp"
 
@@ -45,15 +46,23 @@ class JobProgress {
   void take_back(std::uint64_t bytes) { progress_.have_bytes -= bytes; }
   void note_not_cached(std::string digest) { not_cached_.push_back(std::move(digest)); }
   /// The first problem is kept. The job goes on until end(). @param subject  may be empty
-  void fail(const std::string& subject, const std::string& problem);
+  void fail(const std::string& subject, const std::string& problem,
+            FailureCause cause = FailureCause::other);
   /// The failure is that the origin does not have the name.
   void note_not_found() { progress_.is_not_found = true; }
+  /// The origin has not confirmed that the job's version is the current one.
+  void note_unconfirmed() { is_unconfirmed_ = true; }
   void warn(const std::string& text);
   void end(TimePoint now);
   /// Replaces the one listener, which end() calls.
   void on_end(std::function<void()> listener) const { on_end_ = std::move(listener); }
 
   [[nodiscard]] bool has_failed() const { return !progress_.problem.empty(); }
+  /// @pre has_failed()
+  [[nodiscard]] FailureCause cause() const {
+    return progress_.is_not_found ? FailureCause::not_found : cause_;
+  }
+  [[nodiscard]] bool is_unconfirmed() const { return is_unconfirmed_; }
   [[nodiscard]] bool has_ended() const { return progress_.has_ended(); }
   [[nodiscard]] std::uint64_t fetched_bytes() const { return fetched_bytes_; }
   [[nodiscard]] const std::string& what() const { return what_; }
@@ -69,6 +78,8 @@ class JobProgress {
   ops::CommandProgress progress_{ops::CommandState::resolving};
   std::shared_ptr<const JobProgress> followed_;
   std::vector<std::string> not_cached_;
+  FailureCause cause_ = FailureCause::other;
+  bool is_unconfirmed_ = false;
   std::uint64_t fetched_bytes_ = 0;
   /// fetched_bytes_ just before these times, oldest first.
   std::deque<std::pair<TimePoint, std::uint64_t>> samples_;

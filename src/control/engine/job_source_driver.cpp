@@ -8,6 +8,7 @@ namespace waggle::node {
 
 void JobContext::warn_last_known(const std::string& version, std::string_view origin) const {
   if (options.is_offline) return;
+  progress.note_unconfirmed();
   progress.warn(content::last_known_warning(version, origin));
 }
 

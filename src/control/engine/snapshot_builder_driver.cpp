@@ -50,7 +50,7 @@ JobOutcome SnapshotBuilder::check_user_quota(const JobVersion& version,
   UserUsage of_all(*options_.user);
   for (const auto& [id, snapshot] : deps_.snapshots.all()) {
     if (!snapshot->files.empty() &&
-        deps_.pins.table().holds(snapshot->pin, snapshot->files.back().digest) &&
+        deps_.pins.table().holds_for({}, snapshot->pin, snapshot->files.back().digest) &&
         (!version.replaced || !version.replaced(snapshot->pin))) {
       usage.add_pinned(*snapshot);
       const auto publication = Publication::of(*snapshot);
@@ -74,6 +74,7 @@ JobOutcome SnapshotBuilder::check_user_quota(const JobVersion& version,
 }
 
 std::string SnapshotBuilder::room_advice(const JobVersion& version) const {
+  if (!options_.order.owner.empty()) return {};
   const bool has_earlier = std::ranges::any_of(deps_.snapshots.all(), [&](const auto& entry) {
     return entry.second->pin.name == version.outline.pin.name &&
            deps_.snapshots.state_of(*entry.second).is_pinned;
@@ -84,7 +85,7 @@ std::string SnapshotBuilder::room_advice(const JobVersion& version) const {
 }
 
 JobOutcome SnapshotBuilder::check_order() const {
-  if (options_.makes_version) return std::nullopt;
+  if (options_.makes_version || !options_.order.owner.empty()) return std::nullopt;
   std::string versions;
   for (const JobVersion& made : made_) {
     const Snapshot& snapshot = *made.snapshot;
@@ -117,8 +118,14 @@ JobStep SnapshotBuilder::record() {
       renewed->created_ms = UnpinRecords(deps_.names.records()).time_for_pin(unix_now_ms());
       made.snapshot = std::move(renewed);
     }
-    if (options_.pin || (old && old != made.snapshot && deps_.snapshots.state_of(*old).is_pinned))
-      to_pin_.push_back(&made);
+    std::set<std::string> owners;
+    if (old && old != made.snapshot) {
+      std::vector<Digest> blobs = old->blobs();
+      std::erase_if(blobs, [this](const Digest& blob) { return !deps_.is_here(blob); });
+      owners = deps_.pins.table().holders_of(old->pin, blobs);
+    }
+    if (options_.pin) owners.insert(options_.order.owner);
+    if (!owners.empty()) to_pin_.emplace_back(&made, std::move(owners));
     deps_.snapshots.add(made.snapshot);
     const bool is_saved = co_await deps_.snapshots.is_saved(id);
     if (!is_saved && options_.mount)
@@ -146,16 +153,25 @@ JobStep SnapshotBuilder::mount() {
   co_return std::nullopt;
 }
 
+void SnapshotBuilder::pin_for(const std::string& owner, const JobVersion& made,
+                              cache::PinTable& table) const {
+  const Snapshot& snapshot = *made.snapshot;
+  // An owner stands for one version, and its job leaves the pins of commands as they are.
+  const bool replaces = made.replaced && owner.empty() && options_.order.owner.empty();
+  table.remove(
+      [&](const cache::ImagePin& pin) {
+        return pin == snapshot.pin || (replaces && made.replaced(pin));
+      },
+      owner);
+  for (const Digest& blob : snapshot.blobs()) table.add(snapshot.pin, blob, owner);
+  if (made.is_pin_fixed && owner.empty())
+    table.fix(snapshot.pin, snapshot.files.front().digest, snapshot.version);
+}
+
 JobStep SnapshotBuilder::pin() {
-  for (const JobVersion* made : to_pin_) {
-    const cache::ImagePin& own = made->snapshot->pin;
+  for (const auto& [made, owners] : to_pin_) {
     deps_.pins.change([&](cache::PinTable& table) {
-      const auto& files = made->snapshot->files;
-      table.remove([&](const cache::ImagePin& pin) {
-        return pin == own || (made->replaced && made->replaced(pin));
-      });
-      for (const Digest& blob : made->snapshot->blobs()) table.add(own, blob);
-      if (made->is_pin_fixed) table.fix(own, files.front().digest, made->snapshot->version);
+      for (const std::string& owner : owners) pin_for(owner, *made, table);
     });
     deps_.snapshots.note_pinned(*made->snapshot);
   }

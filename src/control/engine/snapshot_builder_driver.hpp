@@ -37,13 +37,15 @@ class SnapshotBuilder {
   [[nodiscard]] JobOutcome check_order() const;
   [[nodiscard]] JobStep record();
   [[nodiscard]] JobStep mount();
+  void pin_for(const std::string& owner, const JobVersion& made, cache::PinTable& table) const;
   [[nodiscard]] JobStep pin();
 
   const JobDeps& deps_;
   const WarmOptions& options_;
   JobProgress& progress_;
   std::vector<JobVersion> made_;
-  std::vector<const JobVersion*> to_pin_;
+  /// Each with the owners that get a pin of it.
+  std::vector<std::pair<const JobVersion*, std::set<std::string>>> to_pin_;
   bool has_volume_ = false;
 };
 

@@ -1,6 +1,7 @@
 // Why a step of a job has failed, and whether it is worth repeating.
 #pragma once
 
+#include "base/failure_cause.hpp"
 #include "base/time.hpp"
 #include "http/error.hpp"
 
@@ -11,6 +12,18 @@
 #include <string>
 
 namespace waggle::node {
+
+/// For the error of a request to an origin.
+[[nodiscard]] inline FailureCause cause_of(boost::system::error_code error) {
+  if (mirror::is_unauthorized(error)) return FailureCause::denied;
+  return error == mirror::MirrorError::not_found ? FailureCause::not_found : FailureCause::other;
+}
+
+/// For the HTTP status of an origin.
+[[nodiscard]] inline FailureCause cause_of_status(unsigned status) {
+  if (status == 401 || status == 403) return FailureCause::denied;
+  return status == 404 ? FailureCause::not_found : FailureCause::other;
+}
 
 struct Trouble {
   enum class Retry : std::uint8_t {
@@ -23,14 +36,17 @@ struct Trouble {
 
   Trouble(std::string text, Retry when = Retry::never) : problem(std::move(text)), retry(when) {}
   Trouble(const char* text) : problem(text) {}
+  Trouble(std::string text, FailureCause why, Retry when = Retry::never)
+      : problem(std::move(text)), retry(when), cause(why) {}
   /// A read has failed. Its source may have better words for that.
-  explicit Trouble(boost::system::error_code cause)
-      : problem(cause.message()), retry(Retry::later), error(cause) {}
+  explicit Trouble(boost::system::error_code code)
+      : problem(code.message()), retry(Retry::later), error(code), cause(cause_of(code)) {}
 
   std::string problem;  ///< for the user
   Retry retry = Retry::never;
   Duration pause{};  ///< that the origin has asked for
   boost::system::error_code error;
+  FailureCause cause = FailureCause::other;
 };
 
 /// For the error of a request to an origin.

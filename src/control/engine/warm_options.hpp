@@ -8,6 +8,14 @@
 
 namespace waggle::node {
 
+/// What the job of a declared pin has besides its command: see docs/design/pins.md.
+struct PinOrder {
+  std::string owner{};    ///< of the pin; empty: the command itself
+  std::string version{};  ///< of the name, in place of the current one
+  /// The job ends once it knows the version and its size, and fetches no file.
+  bool only_resolves = false;
+};
+
 struct WarmOptions {
   mirror::FileFilter filter;
   bool pin = false;
@@ -26,6 +34,7 @@ struct WarmOptions {
   bool makes_version = false;           ///< so its pin is the newest, whenever it began
   std::optional<std::uint32_t> user{};  ///< nullopt: an operator, who has no quota
   std::uint64_t user_bytes_max = 0;
+  PinOrder order{};
 
   [[nodiscard]] bool has_target() const { return to || is_get; }
   /// A directory that is complete needs the cache no more.

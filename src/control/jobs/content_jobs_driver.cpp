@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "config/config.hpp"
+#include "control/engine/pin_owner.hpp"
 #include "control/engine/user_rules.hpp"
 #include "control/jobs/bench_fetch_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
@@ -167,7 +168,7 @@ std::uint64_t ContentJobs::bytes_of_user(std::uint32_t uid) const {
   UserUsage usage(uid);
   for (const auto& [id, snapshot] : deps_.snapshots.all()) {
     if (!snapshot->files.empty() &&
-        deps_.pins.table().holds(snapshot->pin, snapshot->files.back().digest))
+        deps_.pins.table().holds_for({}, snapshot->pin, snapshot->files.back().digest))
       usage.add_pinned(*snapshot);
   }
   usage.add_volumes(deps_.mounts.table(), "");
@@ -230,6 +231,19 @@ JobStart ContentJobs::get(const ops::NodeCommand& command, std::shared_ptr<JobTa
   refusal = cache_.disk_refusal();
   if (!refusal.empty()) return {nullptr, refusal, true};
   return start_fetch(command, {}, {{}, {}, std::move(target), std::move(done)});
+}
+
+JobStart ContentJobs::order(const ops::NodeCommand& command, std::string authorization,
+                            PinOrder order, std::function<void(SnapshotPtr)> done) {
+  ops::NodeCommand plain = command;
+  plain.as_caller = false;  // the API takes it only for a mount
+  std::string refusal = command_problem(plain);
+  if (refusal.empty() && !order.only_resolves)
+    refusal = core_.is_paused() ? std::string(paused_refusal) : cache_.disk_refusal();
+  if (!refusal.empty()) return {nullptr, refusal};
+  FetchRequest request{{}, {}, nullptr, std::move(done)};
+  request.options.order = std::move(order);
+  return start_fetch(command, {std::move(authorization)}, std::move(request));
 }
 
 JobStart ContentJobs::add_job(
@@ -413,6 +427,10 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   if (!options) return {nullptr, refusal};
   options->is_repair = request.options.is_repair;
   if (options->is_repair) options->mount.emplace();
+  options->order = request.options.order;
+  // One node asks the origin for all.
+  if (options->order.only_resolves || !options->order.version.empty())
+    options->asks_afresh = options->order.only_resolves;
   request.options = *std::move(options);
   if (!request.sources)
     request.sources = [this, command, caller](const JobContext& job) {
@@ -467,10 +485,14 @@ JobStart ContentJobs::start_removal(const ops::NodeCommand& command, const Calle
 JobStart ContentJobs::start_unpinning(const ops::NodeCommand& command, bool is_only_here) {
   return add_job(command, "", [&](JobId, auto progress) -> std::shared_ptr<CacheJob> {
     const CommandSubject subject = subject_of(command);
+    const auto is_meant = pins_named(subject, deps_.snapshots.all());
+    const std::set<std::string> owners = owners_matching(deps_.pins, is_meant);
+    if (!owners.empty()) progress->warn("it stays pinned by " + shown_owners(owners));
     if (const auto* image = std::get_if<mirror::ImageName>(&subject))
       return make_image_unpinning(deps_, content_.registries(), *image, progress);
-    const auto released = remove_pins(deps_.pins, pins_named(subject, deps_.snapshots.all()));
-    if (!released && is_only_here && std::holds_alternative<mirror::PublicationName>(subject))
+    const auto released = remove_pins(deps_.pins, is_meant);
+    if (!released && owners.empty() && is_only_here &&
+        std::holds_alternative<mirror::PublicationName>(subject))
       progress->warn("it is not pinned on this node; `waggle unpin --all` reaches all nodes");
     end_unpinning(deps_, released.value_or(std::set<Digest>()), progress);
     return nullptr;
@@ -508,7 +530,9 @@ JobSources ContentJobs::make_sources(const JobContext& job, const ops::NodeComma
   if (const auto* image = std::get_if<mirror::ImageName>(&subject)) {
     sources.push_back(make_image_source(job, content_.registries(), *image));
   } else if (const auto* publication = std::get_if<mirror::PublicationName>(&subject)) {
-    sources.push_back(make_publication_source(job, {*publication, command}));
+    PublicationRequest request{*publication, command};
+    if (!job.options.order.version.empty()) request.name.version = job.options.order.version;
+    sources.push_back(make_publication_source(job, std::move(request)));
   } else if (const auto* model = std::get_if<mirror::ModelReference>(&subject)) {
     ModelRequest request{*model, hub_caller(command, caller), job.options, false, command.from};
     sources.push_back(make_model_source(job, content_.hub().client(), request));

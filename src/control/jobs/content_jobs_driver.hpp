@@ -58,6 +58,9 @@ class ContentJobs {
                                  std::function<void(SnapshotPtr)> done);
   [[nodiscard]] JobStart get(const ops::NodeCommand& command, std::shared_ptr<JobTarget> target,
                              std::function<void(SnapshotPtr)> done);
+  /// The job of a declared pin. Unless it is refused, it ends with a call of `done`.
+  [[nodiscard]] JobStart order(const ops::NodeCommand& command, std::string authorization,
+                               PinOrder order, std::function<void(SnapshotPtr)> done);
   /// True if this is a version of a publication which the caller may read.
   [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name,
                               const std::string& version) const;

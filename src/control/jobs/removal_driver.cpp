@@ -2,6 +2,7 @@
 #include "control/jobs/removal_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "control/engine/pin_owner.hpp"
 #include "control/engine/pins_driver.hpp"
 #include "control/jobs/named_content_driver.hpp"
 #include "control/snapshots/local_versions.hpp"
@@ -56,6 +57,11 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     auto released = remove_pins(deps_.pins, pins);
     const bool has_found = had_snapshot || released;
     if (released) blobs_.merge(*released);
+    // Deleted content must go, or a withdrawn publication would stay on the nodes of its Pins.
+    const std::set<std::string> owners = owners_matching(deps_.pins, pins);
+    for (const std::string& owner : owners)
+      blobs_.merge(remove_pins(deps_.pins, pins, owner).value_or(std::set<Digest>()));
+    if (!owners.empty()) progress_->warn("it is fetched again for " + shown_owners(owners));
     if (!has_found && request_.find_blobs && blobs_.empty()) {
       std::string commit;
       const std::string problem = co_await request_.find_blobs(&blobs_, &commit);

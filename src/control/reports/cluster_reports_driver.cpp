@@ -56,7 +56,7 @@ ClusterAnswers ClusterReports::select(const NodeSelector* selector, bool wants_r
     ClusterAnswers::Node node{member.id, member.name, member.zone, std::nullopt};
     if (member.is_self) {
       if (selector != nullptr && !selector->matches_labels(labels_)) continue;
-      node.report = own_report_(wants_rows ? Detail::rows_with_holders : Detail::totals);
+      node.report = own_report(wants_rows ? Detail::rows_with_holders : Detail::totals);
     } else if (selector == nullptr) {
       continue;
     } else if (!gossip::is_live(member.state)) {
@@ -111,12 +111,18 @@ boost::asio::awaitable<ClusterAnswers> ClusterReports::ask(const NodeSelector* s
   co_return answers;
 }
 
+NodeReport ClusterReports::own_report(Detail detail) const {
+  NodeReport report = own_report_(detail);
+  if (own_pins_ && detail == Detail::totals) report.pins = own_pins_();
+  return report;
+}
+
 Bytes ClusterReports::encode_own_report(const ReportMessage& query) const {
   std::string problem;
   const auto selector =
       query.labels.empty() ? std::nullopt : NodeSelector::parse(query.labels, problem);
   if (selector && !selector->matches_labels(labels_)) return NodeReport{false}.encode();
-  NodeReport report = own_report_(query.wants_rows ? Detail::rows : Detail::totals);
+  NodeReport report = own_report(query.wants_rows ? Detail::rows : Detail::totals);
   std::ranges::sort(report.rows, std::greater(), &NameRow::bytes);
   for (std::size_t count = std::min(report.rows.size(), NodeReport::rows_max);; count /= 2) {
     report.rows.resize(count);

@@ -7,10 +7,42 @@
 #include <algorithm>
 
 namespace waggle::node {
+namespace {
+
+void write_pin_report(MsgWriter& out, const PinReport& report) {
+  out.array(2).str(report.node).array(report.rows.size());
+  for (const auto& [stamp, row] : report.rows) {
+    out.array(row.problem ? 4 : 2).uint(stamp).boolean(row.is_ready);
+    if (row.problem) out.uint(to_value(row.problem->cause)).str(row.problem->message);
+  }
+}
+
+PinReport read_pin_report(MsgReader& in) {
+  MsgReader fields = in.array();
+  PinReport report{std::string(fields.str())};
+  MsgReader list = fields.array();
+  while (list.ok() && list.remaining() > 0) {
+    MsgReader one = list.array();
+    PinReport::Row& row = report.rows[one.uint()];
+    row.is_ready = one.boolean();
+    if (one.remaining() > 0) {
+      const std::uint64_t cause = one.uint();
+      const bool is_known = cause <= to_value(FailureCause::changed);
+      row.problem = {is_known ? static_cast<FailureCause>(cause) : FailureCause::other,
+                     std::string(one.str())};
+    }
+    list.merge(one);
+  }
+  fields.merge(list);
+  in.merge(fields);
+  return report;
+}
+
+}  // namespace
 
 Bytes NodeReport::encode() const {
   MsgWriter out;
-  out.array(12).boolean(is_selected).str(version).boolean(is_paused);
+  out.array(pins ? 13 : 12).boolean(is_selected).str(version).boolean(is_paused);
   out.uint(cache_bytes).uint(cache_max_bytes).uint(disk_free_bytes);
   out.uint(traffic.received.local).uint(traffic.received.peer).uint(traffic.received.upstream);
   out.uint(traffic.uploaded).uint(traffic.unsaved);
@@ -25,6 +57,7 @@ Bytes NodeReport::encode() const {
     out.boolean(row.is_complete).boolean(row.is_pinned).boolean(row.is_mounted);
     out.boolean(row.is_loose).boolean(row.is_secret);
   }
+  if (pins) write_pin_report(out, *pins);
   return out.take();
 }
 
@@ -53,6 +86,7 @@ std::optional<NodeReport> NodeReport::decode(ByteView bytes) {
     list.merge(fields);
   }
   in.merge(list);
+  if (in.remaining() > 0) report.pins = read_pin_report(in);
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "control/reports/pin_report.hpp"
 #include "control/snapshots/name_row.hpp"
 #include "ops/activity_info.hpp"
 
@@ -26,6 +27,7 @@ struct NodeReport {
   std::uint64_t disk_free_bytes = 0;
   ops::Traffic traffic{};
   std::vector<NameRow> rows{};
+  std::optional<PinReport> pins{};  ///< nullopt: the node does not follow the resource Pin
 
   [[nodiscard]] Bytes encode() const;
   /// Ignores fields that a later version has appended.

@@ -35,6 +35,8 @@ class SnapshotRoutes {
   SnapshotRoutes(const boost::asio::any_io_executor& executor, const Deps& deps,
                  AdminServer& server);
 
+  [[nodiscard]] ClusterReports& reports() { return reports_; }
+
  private:
   using Answer = boost::asio::awaitable<ops::ApiResponse>;
 

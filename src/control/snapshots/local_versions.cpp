@@ -18,7 +18,7 @@ void sort_newest_first(std::vector<LocalVersions::Version>& versions) {
 
 Pinner pinner_of(const Snapshot& snapshot, const cache::PinTable& pins) {
   const Digest& first = snapshot.files.front().digest;
-  if (!pins.holds(snapshot.pin, first)) return Pinner::nobody;
+  if (!pins.holds_for({}, snapshot.pin, first)) return Pinner::nobody;
   if (pins.is_fixed(snapshot.pin, first)) return Pinner::version;
   return snapshot.follows_keep ? Pinner::publish : Pinner::name;
 }

@@ -380,6 +380,13 @@ void Membership::set_keys(TimePoint now, const KeyNames& keys) {
   raise_incarnation(now, self, self.incarnation + 1);
 }
 
+void Membership::set_zone(TimePoint now, const std::string& zone) {
+  Member self = table_.self();
+  if (self.zone == zone || has_left()) return;
+  self.zone = zone;
+  raise_incarnation(now, self, self.incarnation + 1);
+}
+
 void Membership::leave(TimePoint now) {
   if (has_left()) return;
   Member self = table_.self();

@@ -96,6 +96,7 @@ class Membership {
   void contact(const Endpoint& address);
   void set_draining(TimePoint now, bool draining);
   void set_keys(TimePoint now, const KeyNames& keys);
+  void set_zone(TimePoint now, const std::string& zone);
   /// Replaces the own addresses under a new incarnation. @pre not empty
   void set_endpoints(TimePoint now, const std::vector<Endpoint>& endpoints) {
     Member self = table_.self();

@@ -55,13 +55,16 @@ asio::awaitable<Result<ImageRoot>> ImageWalk::resolve_as_caller(std::string refe
   co_return ImageRoot{digest, false};
 }
 
+asio::awaitable<Result<ImageRoot>> ImageWalk::resolve_to(std::string digest) {
+  if (caller_) co_return co_await resolve_as_caller(digest);
+  const auto parsed = Digest::parse(digest);
+  if (!parsed) co_return MirrorError::digest_invalid;
+  co_return ImageRoot{*parsed, false};
+}
+
 asio::awaitable<Result<ImageRoot>> ImageWalk::resolve() {
+  if (image_.is_by_digest()) co_return co_await resolve_to(image_.reference);
   if (caller_) co_return co_await resolve_as_caller(image_.reference);
-  if (image_.is_by_digest()) {
-    const auto digest = Digest::parse(image_.reference);
-    if (!digest) co_return MirrorError::digest_invalid;
-    co_return ImageRoot{*digest, false};
-  }
   const TagRequest request{image_.registry, image_.repository, image_.reference, {}};
   const auto look_up = [&](auto done) { registries_.async_resolve_tag(request, std::move(done)); };
   const auto tag = co_await call<ResolvedTag>(look_up);

@@ -54,6 +54,8 @@ class ImageWalk {
   void act_for(std::string authorization) { caller_ = std::move(authorization); }
   /// Looks the tag up, unless the name holds a digest.
   boost::asio::awaitable<Result<ImageRoot>> resolve();
+  /// Takes this digest for the name.
+  boost::asio::awaitable<Result<ImageRoot>> resolve_to(std::string digest);
   /// Reads, breadth first, the manifests that this machine needs and reports their blobs.
   /// @param visitor  must outlive the coroutine
   /// @return         the first problem, as text for the user; empty on success

@@ -125,6 +125,11 @@ void Distributor::set_advertised(TimePoint now, const std::vector<Endpoint>& end
   settle(now);
 }
 
+void Distributor::set_zone(TimePoint now, const std::string& zone) {
+  gossip_.set_zone(now, zone);
+  settle(now);
+}
+
 void Distributor::drain(TimePoint now, bool is_draining) {
   gossip_.set_draining(now, is_draining);
   settle(now);

@@ -110,6 +110,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   void contact(TimePoint now, const Endpoint& address);
   /// The first key seals, all open (rotation).
   void set_keys(TimePoint now, const KeyRing& keys);
+  /// This node has learnt its zone. @pre as Gossip::set_zone
+  void set_zone(TimePoint now, const std::string& zone);
   /// This node's addresses changed. @pre as Gossip::set_advertised
   void set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints);
   /// No new registrar work; then leave() tells everyone.

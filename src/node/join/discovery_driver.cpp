@@ -28,7 +28,7 @@ Discovery::Discovery(const asio::any_io_executor& executor, const Config& config
     : executor_(executor),
       core_(core),
       metrics_(metrics),
-      kubernetes_(executor, config.kubernetes, [this] { return is_alone(); }),
+      kubernetes_(executor, config, [this] { return is_alone(); }),
       hints_(executor, join_hints(config), seed, hints_deps(std::move(network))) {}
 
 void Discovery::start() {
@@ -58,10 +58,17 @@ asio::awaitable<void> Discovery::report_to_kubernetes() {
   for (;;) {
     const gossip::Gossip& gossip = core_.distributor().gossip();
     const bool names_settle = hints_.has_names() && core_.now() < TimePoint(names_settle_time);
-    kubernetes_.see(core_.now(), {.others = std::max<std::size_t>(gossip.live().size(), 1) - 1,
-                                  .ready = core_.is_ready(),
-                                  .expects_others = gossip.expects_members() || names_settle,
-                                  .from_peers = metrics_.peer_bytes()});
+    kubernetes_.see(core_.now(),
+                    {.others = std::max<std::size_t>(gossip.live().size(), 1) - 1,
+                     .ready = core_.is_ready(),
+                     .expects_others = gossip.expects_members() || names_settle,
+                     .from_peers = metrics_.peer_bytes(),
+                     .preload_problem = preload_problem_},
+                    keeps_taint_);
+    if (!kubernetes_.late_zone().empty()) {
+      core_.distributor().set_zone(core_.now(), kubernetes_.late_zone());
+      core_.pump();
+    }
     metrics_.set_bypassed(kubernetes_.is_bypassed());
     co_await sleep_for(kubernetes_interval);
   }

@@ -37,6 +37,12 @@ class Discovery {
   void start();
   /// Periodic work: a node that finds itself alone resolves its join names at once.
   void upkeep() { hints_.note_members(); }
+  /// @param preload_problem  for an event on the pod; may be empty
+  /// @param keeps_taint  the startup taint waits for this node's declared pins
+  void note_declared_pins(std::string preload_problem, bool keeps_taint) {
+    preload_problem_ = std::move(preload_problem);
+    keeps_taint_ = keeps_taint;
+  }
 
  private:
   [[nodiscard]] bool is_alone() const;
@@ -48,6 +54,8 @@ class Discovery {
   ops::Metrics& metrics_;
   KubernetesDriver kubernetes_;
   HintsDriver hints_;
+  std::string preload_problem_;
+  bool keeps_taint_ = false;
 };
 
 }  // namespace waggle::node

@@ -15,9 +15,19 @@
 namespace waggle::node {
 namespace {
 
-/// The pod by the configuration, the rest by its token.
-std::optional<k8s::PodIdentity> find_pod(const Config::Kubernetes& config,
-                                         const std::string& token) {
+std::string random_suffix() {
+  std::array<std::byte, 4> bytes{};
+  SystemRandomSource().fill(bytes);
+  return to_hex(bytes);
+}
+
+}  // namespace
+
+std::string time_of_day() {
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
+}
+
+k8s::PodIdentity own_pod(const Config::Kubernetes& config, const std::string& token) {
   auto pod = k8s::identity_of_token(token).value_or(k8s::PodIdentity{});
   if (!config.namespace_name.empty()) pod.namespace_name = config.namespace_name;
   if (!config.node.empty()) pod.node = config.node;
@@ -25,39 +35,31 @@ std::optional<k8s::PodIdentity> find_pod(const Config::Kubernetes& config,
     pod.pod = config.pod;
     pod.uid.clear();  // the token's is another pod's
   }
-  if (pod.namespace_name.empty() || pod.pod.empty()) return std::nullopt;
   return pod;
 }
 
-std::string random_suffix() {
-  std::array<std::byte, 4> bytes{};
-  SystemRandomSource().fill(bytes);
-  return to_hex(bytes);
-}
-
-std::string time_of_day() {
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
-}
-
-}  // namespace
-
-KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
-                                   const Config::Kubernetes& config, std::function<bool()> alone)
-    : alone_(std::move(alone)),
-      node_(config, std::bind_front(&KubernetesDriver::note_failure, this)) {
-  const auto api = k8s::api_of_this_pod();
-  if (!api) {
-    if (config.events == "on")
+KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor, const Config& config,
+                                   std::function<bool()> alone)
+    : alone_(std::move(alone)) {
+  if (const auto api = k8s::api_of_this_pod())
+    api_ = std::make_unique<k8s::ApiDriver>(std::move(executor), *api);
+  Config::Kubernetes settings = config.kubernetes;
+  k8s::PodIdentity pod = own_pod(settings, api_ ? api_->token() : "");
+  settings.node = pod.node;
+  if (!config.node.zone.empty()) settings.zone_label.clear();
+  node_ =
+      std::make_unique<OwnNode>(settings, std::bind_front(&KubernetesDriver::note_failure, this));
+  if (!api_) {
+    if (settings.events == "on")
       logger(LogModule::kubernetes)
           .warn(
               "kubernetes.events is on, but waggled does not run in a pod (KUBERNETES_SERVICE_HOST "
               "is not set); set it to auto or off");
     return;
   }
-  api_ = std::make_unique<k8s::ApiDriver>(std::move(executor), *api);
-  if (config.events == "off") return;
-  if (auto pod = find_pod(config, api_->token())) {
-    events_.emplace(*std::move(pod), random_suffix());
+  if (settings.events == "off") return;
+  if (!pod.namespace_name.empty() && !pod.pod.empty()) {
+    events_.emplace(std::move(pod), random_suffix());
   } else {
     logger(LogModule::kubernetes)
         .warn(
@@ -98,9 +100,9 @@ void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(Na
       });
 }
 
-void KubernetesDriver::see(TimePoint now, k8s::ClusterState cluster) {
-  node_.upkeep(now, cluster.ready, api_.get());
-  cluster.bypass = node_.bypass();
+void KubernetesDriver::see(TimePoint now, k8s::ClusterState cluster, bool keeps_taint) {
+  node_->upkeep(now, cluster.ready && !keeps_taint, api_.get());
+  cluster.bypass = node_->bypass();
   if (!events_) return;
   events_->see(now, cluster, time_of_day());
   send_events();

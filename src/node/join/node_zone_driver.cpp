@@ -1,10 +1,10 @@
-// A member keeps its zone while it runs, so the start waits for the answer.
+// The start waits for the answer, so that the first replicas and transfers already know the zone.
 #include "node/join/node_zone_driver.hpp"
 
 #include "k8s/api_driver.hpp"
 #include "k8s/error.hpp"
 #include "k8s/node_zone.hpp"
-#include "k8s/pod_identity.hpp"
+#include "node/join/kubernetes_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <chrono>
@@ -28,16 +28,14 @@ std::string look_up_node_zone(boost::asio::io_context& context, const Config& co
   if (label.empty() || !config.node.zone.empty()) return {};
   auto&& log = logger(LogModule::kubernetes);
   const auto give_up = [&log](const std::string& cause) {
-    log.warn("running without a zone: {}; correct that and restart waggled, or set node.zone",
-             cause);
+    log.warn("running without a zone: {}; correct that, or set node.zone", cause);
     return std::string();
   };
   const auto address = k8s::api_of_this_pod();
   if (!address) return give_up("kubernetes.zone_label is set, but waggled does not run in a pod");
   k8s::ApiDriver api(context.get_executor(), *address);
   if (api.token().empty()) return give_up("the pod has no service account token");
-  std::string node = config.kubernetes.node;
-  if (node.empty()) node = k8s::identity_of_token(api.token()).value_or(k8s::PodIdentity{}).node;
+  const std::string node = own_pod(config.kubernetes, api.token()).node;
   if (node.empty()) return give_up("kubernetes.node is not set, and the token names no Node");
 
   Result<std::string> zone = make_error_code(boost::system::errc::timed_out);

@@ -1,4 +1,5 @@
-// Asks the Kubernetes API for this node's zone, once, before the daemon joins its cluster.
+// Asks the Kubernetes API for this node's zone before the daemon joins its cluster. If there is
+// none yet, OwnNode goes on asking.
 #pragma once
 
 #include "config/config.hpp"

@@ -8,6 +8,8 @@
 #include "k8s/own_node.hpp"
 #include "node/system/log_driver.hpp"
 
+#include <algorithm>
+
 namespace waggle::node {
 
 namespace {
@@ -20,6 +22,7 @@ constexpr Duration late_taint_time = std::chrono::minutes(1);
 
 void OwnNode::upkeep(TimePoint now, bool is_ready, k8s::ApiDriver* api) {
   read_bypass_file();
+  if (api != nullptr) look_for_zone(now, *api);
   if (is_ready && !ready_at_) ready_at_ = next_read_ = now;
   const bool awaits_taint = !config_.startup_taint.empty() && ready_at_ && !is_taint_removed_ &&
                             (may_have_taint_ || now - *ready_at_ < late_taint_time);
@@ -42,6 +45,23 @@ void OwnNode::upkeep(TimePoint now, bool is_ready, k8s::ApiDriver* api) {
                        runtime_ = k8s::runtime_of_node(node->body);
                        if (awaits_taint) remove_taint(api, node->body);
                      });
+}
+
+void OwnNode::look_for_zone(TimePoint now, k8s::ApiDriver& api) {
+  if (config_.zone_label.empty() || config_.node.empty() || !zone_.empty() || now < next_zone_read_)
+    return;
+  // A cloud labels a new Node within seconds, and a Node in a rack may never get the label.
+  next_zone_read_ = now + std::clamp<Duration>((now - TimePoint()) / 4, std::chrono::seconds(2),
+                                               std::chrono::minutes(5));
+  api.async_request(
+      "GET", k8s::node_target(config_.node), {}, [this](const Result<k8s::ApiAnswer>& node) {
+        const auto zone = node ? k8s::zone_of_node(node->body, config_.zone_label) : node.error();
+        if (!zone || zone->empty() || !zone_.empty()) return;
+        zone_ = *zone;
+        logger(LogModule::kubernetes)
+            .info("running in zone {}, from the label {} of Node {}", zone_, config_.zone_label,
+                  config_.node);
+      });
 }
 
 void OwnNode::remove_taint(k8s::ApiDriver* api, const std::string& node) {

@@ -1,6 +1,8 @@
-// Each kind is a space of the table, and a value is the bytes of an inline object.
+// Each kind is a space of the table, and a value is the bytes of an inline object. A value that is
+// too long for that is the object's one header.
 #include "node/names/name_records.hpp"
 
+#include "base/assert.hpp"
 #include "base/digest.hpp"
 
 #include <array>
@@ -10,9 +12,25 @@ namespace waggle::node {
 namespace {
 
 std::string_view space_of_kind(RecordKind kind) {
-  constexpr std::array spaces{"/versions", "/removals", "/pins",       "/refusals",
-                              "/access",   "/unpins",   "/refutations"};
+  constexpr std::array spaces{"/versions", "/removals", "/pins",        "/refusals",
+                              "/access",   "/unpins",   "/refutations", "/wanted"};
   return spaces.at(static_cast<std::size_t>(kind));
+}
+
+content::StoredObject object_of_value(ByteView value) {
+  WAGGLE_ASSERT(value.size() <= NameRecords::value_bytes_max);
+  content::StoredObject object;
+  if (value.size() > content::StoredObject::inline_bytes_max) {
+    object.headers.emplace_back("", as_text(value));
+  } else {
+    object.inline_bytes = as_text(value);
+    object.size = value.size();
+  }
+  return object;
+}
+
+ByteView value_of_object(const content::StoredObject& object) {
+  return as_bytes(object.headers.empty() ? object.inline_bytes : object.headers.front().second);
 }
 
 }  // namespace
@@ -36,10 +54,7 @@ void NameRecords::write(objects::TableCore& core, TimePoint now, const NameChang
   };
   for (const auto& [kind, key, value] : changes) {
     if (value) {
-      content::StoredObject object;
-      object.inline_bytes = as_text(*value);
-      object.size = value->size();
-      core.put(now, space_of_kind(kind), key, std::move(object), key, end_one);
+      core.put(now, space_of_kind(kind), key, object_of_value(*value), key, end_one);
     } else {
       core.remove(now, space_of_kind(kind), {key}, end_one);
     }
@@ -75,7 +90,7 @@ void NameRecords::scan(RecordKind kind, std::string_view prefix,
   const std::string first = objects::make_name(space_of_kind(kind), prefix);
   for (auto next = table_->objects().lower_bound(first);
        next != table_->objects().end() && next->first.starts_with(first); ++next)
-    visit(objects::key_of(next->first), as_bytes(next->second->object->inline_bytes));
+    visit(objects::key_of(next->first), value_of_object(*next->second->object));
 }
 
 bool NameRecords::contains(RecordKind kind, std::string_view key) const {
@@ -85,7 +100,7 @@ bool NameRecords::contains(RecordKind kind, std::string_view key) const {
 std::optional<ByteView> NameRecords::find(RecordKind kind, std::string_view key) const {
   const auto found = table_->objects().find(objects::make_name(space_of_kind(kind), key));
   if (found == table_->objects().end()) return std::nullopt;
-  return as_bytes(found->second->object->inline_bytes);
+  return value_of_object(*found->second->object);
 }
 
 std::optional<std::string_view> NameRecords::last_tombstone(RecordKind kind,

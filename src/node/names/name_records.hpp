@@ -12,7 +12,16 @@
 
 namespace waggle::node {
 
-enum class RecordKind : std::uint8_t { version, removal, pin, refusal, access, unpin, refutation };
+enum class RecordKind : std::uint8_t {
+  version,
+  removal,
+  pin,
+  refusal,
+  access,
+  unpin,
+  refutation,
+  wanted
+};
 
 struct NameChange {
   RecordKind kind;
@@ -30,6 +39,7 @@ class NameRecords {
   static constexpr std::size_t refutations_max = 65'536;
   static constexpr std::size_t unpins_max = 4096;
   static constexpr std::size_t tombstones_max = 262'144;
+  static constexpr std::size_t value_bytes_max = content::StoredObject::header_bytes_max;
 
   /// @param table  must outlive the object
   explicit NameRecords(const objects::RecordTable& table) : table_(&table) {}

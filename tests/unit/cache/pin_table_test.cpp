@@ -32,6 +32,26 @@ TEST_SUITE("cache/pin_table") {
     CHECK(pins.blobs().empty());
   }
 
+  TEST_CASE("owners and commands end only their own pins, also after a restart") {
+    const ImagePin image{named("a"), "registry.test/a@" + named("a").to_string()};
+    PinTable written;
+    for (const char* owner : {"", "ml/a/1/f", "ml/b/2/f"}) written.add(image, named("blob"), owner);
+    written.add(image, named("other"), "ml/b/2/f");
+    PinTable pins;
+    for (const Digest& blob : written.blobs()) pins.load(blob, written.text_of(blob));
+    CHECK(pins.holders_of(image, {named("blob")}).size() == 3);
+    CHECK(pins.holders_of(image, pins.blobs()) == std::set<std::string>{"ml/b/2/f"});
+    CHECK(pins.remove(with_root("a")));
+    CHECK_FALSE(pins.remove(with_root("a")));
+    pins.remove_blob(named("blob"));
+    CHECK(pins.remove(with_root("a"), "ml/b/2/f"));
+    CHECK(pins.owners() == std::map<std::string, ImagePin>{{"ml/a/1/f", image}});
+    CHECK(pins.text_of(named("blob")) ==
+          named("a").to_string() + " " + image.name + "\tml/a/1/f\n");
+    CHECK(pins.remove(with_root("a"), "ml/a/1/f"));
+    CHECK(pins.blobs().empty());
+  }
+
   TEST_CASE("a pin file has a line per image, and a damaged one still pins its blob") {
     const std::string line = named("a").to_string() + " docker.io/library/a:v1\n";
     for (const std::string& text : {std::string(), line, "-\n" + line}) {

@@ -4,6 +4,7 @@ unit_programs += {'control': {'sources': files(
   'admin/key_views_test.cpp',
   'commands/command_protocol_test.cpp',
   'commands/node_selector_test.cpp',
+  'declared/declared_pins_test.cpp',
   'doctor/diagnosis_test.cpp',
   'doctor/doctor_parts_test.cpp',
   'engine/file_window_test.cpp',

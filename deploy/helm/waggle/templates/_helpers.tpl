@@ -189,6 +189,7 @@ A role's `preload` is added to the common one, unless it is empty. */}}
 {{- define "waggle.configEnv" -}}
 {{- $v := .Values -}}
 {{- $hasProviders := not (empty ($v.credentialProviders).config) -}}
+{{- $pins := include "waggle.pins" . | fromYaml -}}
 {{- $failover := include "waggle.failoverPorts" . | fromJsonArray -}}
 {{- /* A pod that is led to another node's address may be masqueraded as its own node. */ -}}
 {{- $masqueraded := ternary $failover list $v.hostNetwork -}}
@@ -196,6 +197,10 @@ A role's `preload` is added to the common one, unless it is empty. */}}
   "huggingface.allow_members" (has "huggingface" $masqueraded)
   "huggingface.xet_hosts" (include "waggle.xetHosts" .)
   "kubernetes.bypass_file" (include "waggle.bypassFile" .)
+  "kubernetes.pin_quota" $pins.quota
+  "kubernetes.pins" $pins.enabled
+  "kubernetes.pins_wait" $pins.startupWait
+  "kubernetes.preload" (include "waggle.preload" .)
   "kubernetes.startup_taint" $v.startupTaint
   "kubernetes.zone_label" (include "waggle.zoneLabel" .)
   "mirror.allow_members" (has "mirror" $masqueraded)
@@ -205,7 +210,7 @@ A role's `preload` is added to the common one, unless it is empty. */}}
   "upstream.credential_provider_dir" (ternary "/etc/waggle/providers/bin" "" $hasProviders) }}
 {{- $name := print "WAGGLE_" (replace "." "_" $key | upper) }}
 {{- $section := get ($v.config | default dict) (splitList "." $key | first) | default dict }}
-{{- if and $value (not (hasKey $section (splitList "." $key | last))) (not (contains $name (toJson $v.extraEnv))) }}
+{{- if and $value (not (hasKey $section (splitList "." $key | last))) (not (contains (quote $name) (toJson $v.extraEnv))) }}
 {{- if eq $key "node.stop_timeout" }}
 # Keep this equal to terminationGracePeriodSeconds{{ if $failover }}, less the sleep of preStop{{ end }}.
 {{- end }}

@@ -40,19 +40,13 @@ tls_key: /etc/waggle/huggingface-tls/tls.key
 {{- end -}}
 {{- end -}}
 
-{{/* The script of the preload container, for a list of names or of { name, include, exclude }. */}}
-{{- define "waggle.preloadScript" -}}
-trap 'exit 0' TERM
-retry() {
-  for pause in 2 4 8 16 32; do "$@" && return; sleep $pause; done
-  until "$@"; do sleep 120; done
-}
-{{- range . }}
-{{- $item := ternary (dict "name" .) . (kindIs "string" .) }}
-{{- $words := list $item.name }}
-{{- range $item.include }}{{ $words = append $words (print "--include=" .) }}{{ end }}
-{{- range $item.exclude }}{{ $words = append $words (print "--exclude=" .) }}{{ end }}
-retry waggle warm --pin{{ range $words }} '{{ replace "'" "'\\''" . }}'{{ end }} &
-{{- end }}
-while sleep 86400 & wait $!; do :; done
+{{/* The `pins` values, with defaults: `helm upgrade --reuse-values` from chart 0.5 brings none. */}}
+{{- define "waggle.pins" -}}
+{{- $defaults := dict "enabled" false "installCRD" true "labelNodes" true "quota" "" "startupWait" "" -}}
+{{- mustMergeOverwrite $defaults (.Values.pins | default dict | deepCopy) | toYaml -}}
+{{- end -}}
+
+{{/* `preload` as the value of a variable, in which Kubernetes takes `$$` for `$`. Empty without entries. */}}
+{{- define "waggle.preload" -}}
+{{- with .Values.preload }}{{ toJson . | replace "$" "$$" }}{{ end -}}
 {{- end -}}

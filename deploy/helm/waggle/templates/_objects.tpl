@@ -44,6 +44,7 @@ buckets:
   {{- if hasKey $bucket "keepUploads" }}{{ $_ := set $config "keep_uploads" $bucket.keepUploads }}{{ end }}
   {{- if $bucket.readOnly }}{{ $_ := set $config "read_only" true }}{{ end }}
   {{- if $bucket.instanceRole }}{{ $_ := set $config "instance_role" true }}{{ end }}
+  {{- if $bucket.anonymous }}{{ $_ := set $config "anonymous" true }}{{ end }}
   {{- if $bucket.existingSecret }}{{ $_ := set $config "credentials_file" (printf "/etc/waggle/objects/buckets/%s" $name) }}{{ end }}
   {{ quote $name }}: {{ toJson $config }}
   {{- end }}

@@ -212,24 +212,6 @@ spec:
         {{- if and $sidecars (not $nativeSidecars) }}
         {{- $sidecars | nindent 8 }}
         {{- end }}
-        {{- with $v.preload }}
-        # Not an init container: it needs waggled, and image pulls must not wait for a model.
-        - name: preload
-          image: {{ include "waggle.image" $root | quote }}
-          imagePullPolicy: {{ $v.image.pullPolicy }}
-          command:
-            - sh
-            - -c
-            - |
-              {{- include "waggle.preloadScript" . | nindent 14 }}
-          resources:
-            requests: { cpu: 1m, memory: 4Mi }
-            limits: { memory: {{ add 32 (mul 4 (len .)) }}Mi }
-          securityContext:
-            {{- include "waggle.locked" $ | nindent 12 }}
-          volumeMounts:
-            - { name: run, mountPath: /run/waggle }
-        {{- end }}
       volumes:
         {{- if $csi.enabled }}
         {{- include "waggle.csiVolumes" $ | nindent 8 }}

@@ -38,7 +38,7 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
     Result<mirror::ImageRoot> root = MirrorError::unavailable;
     const std::function<JobStep()> attempt = [&] { return find_root(&root); };
     static_cast<void>(co_await job_.blobs.persist(attempt));
-    if (!root) co_return root_problem(root.error());
+    if (!root) co_return Trouble(root_problem(root.error()), cause_of(root.error()));
     const std::string digest = root->digest.to_string();
     if (root->is_last_known) {
       job_.warn_last_known(digest, "the registry");
@@ -115,7 +115,9 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
 
   JobStep find_root(Result<mirror::ImageRoot>* root) {
     const bool asks = !job_.options.is_offline || walk_.image().is_by_digest();
-    if (asks) *root = co_await walk_.resolve();
+    const std::string& version = job_.options.order.version;
+    auto resolving = version.empty() ? walk_.resolve() : walk_.resolve_to(version);
+    if (asks) *root = co_await std::move(resolving);
     if (!*root) *root = stored_root(root->error());
     if (*root || !asks) co_return std::nullopt;
     co_return Trouble(walk_.image().registry + ": " + root->error().message(),
@@ -179,7 +181,8 @@ class ImageSource final : public JobSource, private mirror::ImageWalk::Visitor {
 
   [[nodiscard]] static JobOutcome caller_refusal(boost::system::error_code error) {
     if (!error) return std::nullopt;
-    Trouble trouble("the registry does not give it to this caller: " + error.message());
+    Trouble trouble("the registry does not give it to this caller: " + error.message(),
+                    cause_of(error));
     if (error != MirrorError::rejected) trouble.retry = retry_after_origin(error);
     trouble.error = error;
     return trouble;

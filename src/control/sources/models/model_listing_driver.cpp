@@ -139,8 +139,9 @@ asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps, const Model
                                            ListedModel* listed) {
   const auto is_ready = [deps] { return deps->job.store.ready(); };
   co_await deps->job.core.waits().until(is_ready, model_index_wait_max);
-  const auto info =
-      co_await read_model_document(deps, request, request->model.info_route(), listed);
+  mirror::HubRoute route = request->model.info_route();
+  if (!request->options.order.version.empty()) route = route.at(request->options.order.version);
+  const auto info = co_await read_model_document(deps, request, route, listed);
   if (!info) co_return info.error().message;
   const auto commit = mirror::parse_model_commit(info->json);
   if (!commit) co_return commit.error().message;
@@ -221,10 +222,11 @@ JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer, const mirror::Hu
   const mirror::HubEndpoint& hub = deps.hub.endpoint();
   if (!answer && caller.is_offline) return std::string(unpinned_problem);
   if (!answer)
-    return Trouble(hub.url() + ": " + answer.error().message(), retry_after_origin(answer.error()));
+    return Trouble(hub.url() + ": " + answer.error().message(), cause_of(answer.error()),
+                   retry_after_origin(answer.error()));
   const unsigned status = answer->record.status;
   if (status == 200) return std::nullopt;
-  Trouble trouble(mirror::hub_refusal_message(answer->record, route));
+  Trouble trouble(mirror::hub_refusal_message(answer->record, route), cause_of_status(status));
   if (status == 429 || status >= 500) trouble.retry = Trouble::Retry::passing;
   if (status == 429) trouble.pause = hub.pause_left(caller.quota_of(route.target()));
   if (caller.authorization.empty() && (status == 401 || status == 403)) {

@@ -193,7 +193,7 @@ class ModelSource final : public JobSource {
       described = co_await find_sha256(*fetch, file);
     }
     if (!described && described.error() == mirror::MirrorError::not_stored)
-      co_return job_.deps.why_not_kept(file.size);
+      co_return Trouble(job_.deps.why_not_kept(file.size), FailureCause::no_room);
     if (auto trouble = trouble_of(described, route)) co_return trouble;
     const mirror::HubRecord& record = described->record;
     if (record.size != file.size) co_return "the Hub reports two different sizes for the file";

@@ -18,7 +18,7 @@ constexpr const char* objects_refused_problem =
 
 Trouble trouble_of(const mirror::s3::Error& error) {
   const bool may_pass = error.status >= 500 && error.code != "NotShareable";
-  Trouble trouble(error.code + ": " + error.message);
+  Trouble trouble(error.code + ": " + error.message, cause_of_status(error.status));
   if (may_pass) trouble.retry = error.is_passing ? Trouble::Retry::passing : Trouble::Retry::later;
   if (error.status == 403 || error.status == 404) trouble.retry = Trouble::Retry::once;
   return trouble;
@@ -34,7 +34,8 @@ JobStep ObjectListing::list() {
     JobOutcome outcome = co_await job_.blobs.persist(attempt);
     // The node's listing must tell a caller nothing about the bucket, not even sizes.
     if (outcome && request_.reader)
-      co_return std::string("nothing matches, or ") + objects_refused_problem;
+      co_return Trouble(std::string("nothing matches, or ") + objects_refused_problem,
+                        FailureCause::denied);
     if (!outcome && !objects_.empty()) outcome = co_await check_reader(objects_.front().key);
     if (outcome) co_return outcome;
     const std::string warning = mirror::sibling_warning(name(), objects_);
@@ -43,12 +44,13 @@ JobStep ObjectListing::list() {
   is_listed_ = !objects_.empty() && !objects_.front().etag.empty();
   if (is_listed_ || objects_.size() != 1) co_return std::nullopt;
   // The first segment saves a round trip, but must not evict anything before the job is admitted.
-  const bool begins_read = job_.deps.core.inventory().spare_bytes() > 2 * mirror::segment_bytes;
+  const bool begins_read = !job_.options.order.only_resolves &&
+                           job_.deps.core.inventory().spare_bytes() > 2 * mirror::segment_bytes;
   JobOutcome outcome =
       co_await ask(objects_.data(), mirror::s3::ReadPurpose::keep, begins_read, &sized_.emplace());
   if (outcome) sized_.reset();
   // The job's attempts ask again.
-  if (outcome &&
+  if (outcome && !job_.options.order.only_resolves &&
       (outcome->retry == Trouble::Retry::later || outcome->retry == Trouble::Retry::passing))
     co_return std::nullopt;
   co_return about(name().is_url() ? "" : mirror::quote_name(objects_.front().key), outcome);
@@ -85,6 +87,8 @@ JobStep ObjectListing::read_pages() {
 
 void ObjectListing::take(const PinnedObjects& pinned) {
   pinned_ = &pinned;
+  objects_.clear();
+  sized_.reset();
   const std::size_t folder_size = name().key.rfind('/') + 1;
   for (const auto& [key, object] : pinned.all()) {
     const std::string path =
@@ -97,7 +101,10 @@ void ObjectListing::take(const PinnedObjects& pinned) {
 JobStep ObjectListing::open(std::size_t index, mirror::s3::ReadPurpose purpose,
                             mirror::s3::OpenObject* opened) {
   mirror::SelectedObject* const object = &objects_[index];
-  if (pinned_ != nullptr) co_return open_pinned(object->key, *opened);
+  if (pinned_ != nullptr) {
+    if (auto trouble = co_await check_reader(object->key)) co_return trouble;
+    co_return open_pinned(object->key, *opened);
+  }
   if (sized_) {
     *opened = *std::exchange(sized_, std::nullopt);
     co_return std::nullopt;
@@ -133,7 +140,8 @@ JobStep ObjectListing::check_reader(std::string key) {
   const mirror::s3::ObjectName object{name().bucket, std::move(key)};
   const auto error = co_await reads_.check_reader(object, *request_.reader);
   // Fails the job here, because the trouble of a file would tell the caller its key.
-  if (error == mirror::MirrorError::no_credential) job_.core.fail(objects_refused_problem);
+  if (error == mirror::MirrorError::no_credential)
+    job_.core.fail({objects_refused_problem, FailureCause::denied});
   if (error) job_.core.fail("cannot check the caller's keys at the store: " + error.message());
   co_return job_.blobs.stopped();
 }
@@ -145,8 +153,10 @@ JobStep ObjectListing::check_unchanged(std::string key, std::string listed_etag)
   for (const mirror::s3::ListedObject& object : std::get<mirror::s3::Listing>(page).objects) {
     if (object.key == prefix.key && object.etag == listed_etag) co_return std::nullopt;
   }
-  co_return "it has changed since it was listed, so the files would be of two versions; run the command "
-      "again when the writer has finished";
+  co_return Trouble(
+      "it has changed since it was listed, so the files would be of two versions; run the command "
+      "again when the writer has finished",
+      FailureCause::changed);
 }
 
 JobOutcome ObjectListing::open_pinned(const std::string& key, mirror::s3::OpenObject& opened) {
@@ -157,7 +167,8 @@ JobOutcome ObjectListing::open_pinned(const std::string& key, mirror::s3::OpenOb
     return reads_.read_pieces(*source, pieces, std::move(on_piece));
   };
   for (const content::Piece& piece : pinned.pieces) {
-    if (!job_.deps.store.is_available(piece.digest)) return "no node has all of the pinned version";
+    if (!job_.deps.store.is_available(piece.digest))
+      return Trouble("no node has all of the pinned version", FailureCause::changed);
   }
   return std::nullopt;
 }

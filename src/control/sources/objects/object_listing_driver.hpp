@@ -33,8 +33,11 @@ class ObjectListing {
 
   [[nodiscard]] const mirror::ObjectReference& name() const { return request_.objects; }
   [[nodiscard]] const std::vector<mirror::SelectedObject>& objects() const { return objects_; }
-  /// True if the objects become files, and must keep the ETags of their listing.
-  [[nodiscard]] bool is_fixed() const { return is_listed_ && makes_files(); }
+  /// True if the objects become files or were ordered by version, and must keep the ETags of their
+  /// listing.
+  [[nodiscard]] bool is_fixed() const {
+    return is_listed_ && (makes_files() || !job_.options.order.version.empty());
+  }
   [[nodiscard]] std::string version() const;
   [[nodiscard]] mirror::TreeFile file_of(const mirror::SelectedObject& object) const;
   /// Null in a local bucket.

@@ -35,9 +35,14 @@ class ObjectsSource final : public JobSource {
   }
 
   JobStep resolve(JobVersion* version) override {
+    const PinOrder& order = job_.options.order;
     auto finding = job_.options.is_offline ? find_pinned(version) : listing_.list();
-    if (auto trouble = co_await std::move(finding)) co_return trouble;
-    if (listing_.is_fixed()) snapshot_.version = listing_.version();
+    JobOutcome outcome = co_await std::move(finding);
+    if (!order.version.empty() && (outcome || listing_.version() != order.version))
+      outcome = co_await find_ordered(std::move(outcome));
+    if (outcome) co_return outcome;
+    if (snapshot_.version.empty() && (listing_.is_fixed() || order.only_resolves))
+      snapshot_.version = listing_.version();
     version->outline = snapshot_;
     for (const mirror::SelectedObject& object : listing_.objects()) job_.core.add(object.size);
     packs_->plan(snapshot_.pin, listing_.objects(), reads_.has_packs(listing_.name().bucket));
@@ -180,6 +185,23 @@ class ObjectsSource final : public JobSource {
       bytes += job_.deps.core.inventory().space_of(piece.size);
     }
     return bytes;
+  }
+
+  /// The store is down or has moved on, so the ordered version can only come from its holders.
+  /// @param listed  the outcome of the listing
+  JobStep find_ordered(JobOutcome listed) {
+    // No store approves a caller of a URL, except by its answer.
+    if (listed && job_.options.caller && listing_.name().is_url()) co_return listed;
+    bool is_held = false;
+    if (pinned_ && !job_.core.has_failed())
+      is_held = co_await pinned_->load_version(job_.options.order.version);
+    if (!is_held)
+      co_return listed ? listed
+                       : Trouble("the objects have changed, and no node has this version",
+                                 FailureCause::changed);
+    snapshot_.version = job_.options.order.version;
+    listing_.take(*pinned_);
+    co_return std::nullopt;
   }
 
   JobStep find_pinned(JobVersion* version) {

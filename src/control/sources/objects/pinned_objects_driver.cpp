@@ -44,9 +44,26 @@ boost::asio::awaitable<std::string> PinnedObjects::load() {
     if (!named && other.is_kept() && deps_.store.is_available(other.root.digest))
       named = other.root;
   }
-  if (!named || named->size == 0 || named->size > bytes_max) co_return "";
+  if (!named) co_return "";
+  co_return co_await load_list(*named);
+}
+
+boost::asio::awaitable<bool> PinnedObjects::load_version(std::string version) {
+  const auto versions = deps_.lookups.versions(name());
+  for (const content::HeldVersion& held : versions) {
+    if (!deps_.store.is_available(held.root.digest)) continue;
+    const std::string loaded = co_await load_list(held.root);
+    if (loaded == version) co_return true;
+  }
+  objects_.clear();
+  co_return false;
+}
+
+boost::asio::awaitable<std::string> PinnedObjects::load_list(content::NamedBlob named) {
+  objects_.clear();
+  if (named.size == 0 || named.size > bytes_max) co_return "";
   const mirror::BlobOwner owner{content::Protocol::object, pin_.name, supply_};
-  const auto blob = co_await mirror::read_small_blob(&deps_.store, owner, *named, false);
+  const auto blob = co_await mirror::read_small_blob(&deps_.store, owner, named, false);
   const auto list = blob ? Snapshot::decode(*blob->bytes) : std::nullopt;
   if (!list || list->pin != pin_) co_return "";
   for (const SnapshotEntry& file : list->files) add(file.path, {file.size, file.etag, {}});

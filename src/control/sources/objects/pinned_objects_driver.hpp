@@ -31,11 +31,14 @@ class PinnedObjects {
   boost::asio::awaitable<void> store(Snapshot* snapshot, JobBlobs* blobs) const;
   /// Takes the list of the cluster's latest pin. @return its version; empty if there is none
   boost::asio::awaitable<std::string> load();
+  /// Takes the list of this version. False if no node has it.
+  boost::asio::awaitable<bool> load_version(std::string version);
 
   /// By key.
   [[nodiscard]] const std::map<std::string, Object>& all() const { return objects_; }
 
  private:
+  boost::asio::awaitable<std::string> load_list(content::NamedBlob named);
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool is_whole() const;
 

@@ -50,7 +50,8 @@ content::PackListener WarmPacks::listener(void (WarmPacks::*add)(const Result<co
 }
 
 void WarmPacks::add_objects(const Result<content::Piece>& pack) {
-  if (!pack && job_.core.keeps_blobs()) job_.core.fail(job_.deps.why_not_kept(small_bytes_));
+  if (!pack && job_.core.keeps_blobs())
+    job_.core.fail({job_.deps.why_not_kept(small_bytes_), FailureCause::no_room});
   if (!pack) return;
   job_.core.hold(pack->digest);
   packs_[pack->digest] = pack->size;

@@ -146,7 +146,7 @@ class PublicationSource final : public JobSource {
 
  private:
   [[nodiscard]] Pinner pinner() const {
-    if (!job_.options.pin) return Pinner::nobody;
+    if (!job_.options.pin || !job_.options.order.owner.empty()) return Pinner::nobody;
     if (request_.command.is_copy) return Pinner::publish;
     return request_.name.version.empty() ? Pinner::name : Pinner::version;
   }

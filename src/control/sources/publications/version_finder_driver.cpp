@@ -15,8 +15,10 @@ JobOutcome VersionFinder::refusal(const Publication& publication) const {
     return publication.refusal();
   if (command.as_caller ? publication.is_public : publication.is_readable_by(command.caller))
     return std::nullopt;
-  return publication.refusal() + ", and " +
-         (request_.name.version.empty() ? "its newest" : "this") + " version is not public";
+  return Trouble(publication.refusal() + ", and " +
+                     (request_.name.version.empty() ? "its newest" : "this") +
+                     " version is not public",
+                 FailureCause::denied);
 }
 
 std::string VersionFinder::not_found() const {

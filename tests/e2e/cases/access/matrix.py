@@ -1,6 +1,7 @@
 """Who gets what: every way in, crossed with every route out, access setting, caller and state of the cluster.
 
-The routes and their groups are in harness/access/routes.py, and the callers in harness/access/origins.py."""
+The routes and their groups are in harness/access/routes.py, and the callers in harness/access/origins.py. pins.py has the
+table for Pins."""
 
 import itertools
 import os

@@ -1,5 +1,6 @@
 """The Helm chart and the manifests made from it, without a cluster; with one: tests/kube."""
 
+import json
 import os
 import re
 import subprocess
@@ -8,7 +9,7 @@ import textwrap
 from harness.deployment.chart import BAD, CHART, GOOD, configurations, helm, install_notes, render
 from harness.nodes.cluster import ROOT, make_key, program
 from harness.runner.cases import case, expect, expect_equal
-from harness.runner.process import clean_environment, wait_for
+from harness.runner.process import clean_environment
 from harness.servers.objects import write_private
 
 MODELS = {
@@ -34,7 +35,8 @@ TENANTS = {
 DEPLOYMENTS = {
     "objects": OBJECTS, "several tenants": TENANTS,
     "GCS and Azure": {"objects": {"buckets": {"weights": {"provider": "gcs"},
-                                              "models": {"provider": "azure", "endpoint": "https://account.blob.example"}}}},
+                                              "models": {"provider": "azure", "endpoint": "https://account.blob.example",
+                                                         "anonymous": True}}}},
     **GOOD, "models": MODELS, "another port for models": {"ports": {"huggingface": 31002}},
     "models on the pod network": {**GOOD["pod network with policies"], "huggingface": {"service": {"enabled": True}}}}
 REFUSED = [
@@ -211,26 +213,19 @@ def _(context):
         expect(all(words in notes for words in said) and unsaid not in notes, notes)
 
 
-@case("the chart preloads each role's models, and one that fails holds up no other")
-def _(context):
-    scripts = re.findall(r"name: preload\n.*?- \|\n(.*?)\n +resources:", render(MODELS)[1], re.S)
-    expect(len(scripts) == 2 and "hf:org/small" in scripts[0], f"one for all nodes and one for gpu: {scripts}")
-    tools = context.scratch.dir("bin")
-    with open(f"{tools}/waggle", "w") as file:
-        file.write(f'#!/bin/sh\nIFS="|"; echo "$*" >>{tools}/calls\ntest "$3" = hf:org/big\n')
-    os.chmod(f"{tools}/waggle", 0o755)
-    container = context.scratch.start("preload", ["sh", "-c", textwrap.dedent(scripts[1])],
-                                      env={"PATH": f"{tools}:{os.environ['PATH']}"})
-
-    def calls():
-        with open(f"{tools}/calls", "a+") as file:
-            file.seek(0)
-            return file.read().splitlines()
-
-    wait_for(lambda: calls().count("warm|--pin|hf:org/gated@v1") > 1, 30, "the failed model is tried again")
-    expect_equal([call for call in calls() if "hf:org/big" in call],
-                 ["warm|--pin|hf:org/big|--include=*.json|--include=it's `a` $HOME/|--exclude=-old/*"], "the other")
-    expect_equal(container.stop(), 0, "exit code after SIGTERM")
+@case("the chart passes each role's preload on unchanged, and installs the resource Pin only when asked")
+def _(_context):
+    # In a variable's value, Kubernetes takes `$$` for `$`.
+    lists = [json.loads(json.loads(text).replace("$$", "$"))
+             for text in re.findall(r"name: WAGGLE_KUBERNETES_PRELOAD, value: (.*) }", render(MODELS)[1])]
+    expect_equal(lists, [MODELS["preload"], MODELS["preload"] + MODELS["roles"]["gpu"]["preload"]], "the lists")
+    kinds = {"CustomResourceDefinition", "ValidatingAdmissionPolicy"}
+    for pins, version, wanted in ((None, "1.34.0", set()), ({"enabled": True}, "1.34.0", kinds),
+                                  ({"enabled": True}, "1.29.0", {"CustomResourceDefinition"}),
+                                  ({"enabled": True, "installCRD": False, "labelNodes": False}, "1.34.0", set())):
+        manifests = render({"pins": pins}, "--kube-version", version)[1]
+        expect_equal(kinds & set(re.findall(r"^kind: (\w+)", manifests, re.M)), wanted, f"{pins} on {version}")
+        expect_equal("WAGGLE_KUBERNETES_PINS," in manifests, bool(pins), f"{pins}: waggled follows Pins")
 
 
 @case("the plain manifests are those of the chart as it is")

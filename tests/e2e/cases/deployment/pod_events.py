@@ -6,15 +6,12 @@ import os
 import shutil
 import threading
 
+from harness.mocks.mock_kube import IN_POD
 from harness.mocks.mock_registry import Authority, MockRegistry, Response
 from harness.network.lan import Dns, Lan
 from harness.nodes.cluster import program
 from harness.runner.cases import case, expect, expect_equal, long_case
 from harness.runner.process import wait_for
-
-ACCOUNT_DIR = "/run/secrets/kubernetes.io/serviceaccount"
-# `ip netns exec` gives the command a mount namespace of its own.
-IN_POD = f'mount -t tmpfs tmpfs /run; mkdir -p {ACCOUNT_DIR}; mount --bind "$1" {ACCOUNT_DIR}; shift; exec "$@"'
 
 
 class Pod:

@@ -69,6 +69,7 @@ GOOD = {
                   "cache-only": {"cache": {"maxBytes": "10GiB"}, "config": {"transfer": {"max_upload": "100MB"}}}},
         "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
             {"matchExpressions": [{"key": "gpu", "operator": "DoesNotExist"}]}]}}}},
+    "Pins": {"pins": {"enabled": True, "quota": "30%", "startupWait": "10m"}, "startupTaint": "example.org/new"},
     "cache on a claim": {"cache": {"type": "claim", "claim": {"size": "50Gi", "storageClassName": "fast"}}},
     "cache of the pod, nothing written to the node": {
         "cache": {"type": "emptyDir"}, "containerd": {"configure": False, "contentStore": ""}},

@@ -83,13 +83,13 @@ class Relay:
     _REQUEST = re.compile(rb"(GET|HEAD|PUT|POST|DELETE) (\S+) HTTP/1\.1\r\n")
     _RANGE = re.compile(rb"\r\nrange: *([^\r]*)", re.IGNORECASE)
 
-    def __init__(self, scratch, target):
+    def __init__(self, scratch, target, address=None):
         self.requests = []
         self.rate = None  # bytes per second, for all responses together
         self.held = []  # the requests whose responses hold() has stopped
         self._target, self._hold_after, self._free_at = target, None, 0.0
         self._changed = threading.Condition()
-        self._listener = socket.create_server((f"{process.private_net()}.252", 0))
+        self._listener = socket.create_server((address or f"{process.private_net()}.252", 0))
         self._sockets = {self._listener}
         self.address = "{}:{}".format(*self._listener.getsockname())
         threading.Thread(target=self._accept, daemon=True).start()
