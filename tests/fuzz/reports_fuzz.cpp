@@ -24,6 +24,7 @@ NodeReport sample_report() {
   report.rows = {{"hf:a/b", "c0", "--include *.json", 9, 9, true, true, true},
                  {"hf:a/b", "", "", 3, 3, false, false, false, true},
                  {"s3://b/", "e1", "", 9, 1, false, false, false, false, true}};
+  report.pins = {"n1", {{1, {true}}, {2, {false, {{FailureCause::denied, "refused"}}}}}};
   return report;
 }
 

@@ -240,8 +240,9 @@ def _(context):
                          "/var/run/secrets/kubernetes.io/serviceaccount/token")
     as_pod = "--kubeconfig", site.control.write_kubeconfig("pod.yaml", token)
     site.kubectl(*as_pod, "label", "node", "n1", "a.pin.waggle.dev/b=c")
-    for words in ("label node n2 a.pin.waggle.dev/b=c", "label node n1 pool-", "label node n1 new=label", "cordon n1",
-                  "taint node n1 a=b:NoSchedule", "annotate node n1 a=b", "-n waggle get secret nodes", "-n ml delete pin gated"):
+    for words in ("label node n2 a.pin.waggle.dev/b=c", "label node n1 pool-", "label node n1 new=label",
+                  'patch node n1 -p {"spec":{"unschedulable":true}}', "taint node n1 a=b:NoSchedule", "annotate node n1 a=b",
+                  "-n waggle get secret nodes", "-n ml delete pin gated"):
         expect(site.control.try_kubectl(*as_pod, *words.split()) is None, f"waggle's pod may {words}")
     site.kubectl("-n", "other", "create", "rolebinding", "edit", "--clusterrole=edit", "--user=someone")
     for words, answer in {"create pins": "yes", "patch pins --subresource=status": None}.items():
