@@ -270,7 +270,7 @@ PinReport::Row PinKeeper::row_of(const Entry& entry) const {
 }
 
 void PinKeeper::summarize() {
-  Summary& summary = summary_.emplace();
+  Summary& summary = summary_.emplace(Summary());
   report_.rows.clear();
   for (const auto& [key, entry] : entries_) {
     if (entry.is_selected == false) continue;

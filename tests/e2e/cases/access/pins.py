@@ -37,6 +37,14 @@ PINNERS = (
 )
 
 
+def wait_decided(kube, namespace, name):
+    def decided():
+        pin = kube.get("pins", namespace, name)
+        return any(condition(pin, kind).get("status") == "True" for kind in ("Ready", "Stalled")) and pin
+
+    return wait_for(decided, 120, f"{namespace}/{name} is ready or stalled", every=0.1)
+
+
 def register(challenge):
     @case(f"Pins with challenge for {', '.join(challenge) or 'nothing'}: each namespace gets only its due, and no secret shows")
     def _(context):
@@ -66,8 +74,7 @@ def register(challenge):
             for namespace, name, source, secret, _ in chosen:
                 kube.change("pins", namespace, name, {"spec": {"source": source, "secretName": secret}})
             for namespace, name, source, secret, is_served in chosen:
-                pin = wait_for(lambda key=(namespace, name): (pin := kube.get("pins", *key)) and "True" in (
-                    condition(pin).get("status"), condition(pin, "Stalled").get("status")) and pin, 120, f"{name} is decided", 0.1)
+                pin = wait_decided(kube, namespace, name)
                 if pin["status"]["ready"] != (2 if is_served else 0):
                     faults.append(f"{source} in {namespace} with {secret}: {condition(pin)}")
                 # The Hub describes a gated model to everybody.
