@@ -28,9 +28,8 @@ class Collection {
           [this](std::string_view line) { return core_.handle_event(line); },
           [this](const Result<void>& end) { core_.handle_watch_end(steady_now(), end.error()); });
     }
-    api_.async_request("GET", request->target, {}, [this](Result<ApiAnswer> page) {
-      core_.handle_page(steady_now(),
-                        page ? Result<std::string>(std::move(page->body)) : page.error());
+    api_.async_request("GET", request->target, {}, [this](const Result<ApiAnswer>& page) {
+      core_.handle_page(steady_now(), page ? Result<std::string>(page->body) : page.error());
       upkeep();
     });
   }

@@ -181,6 +181,50 @@ TEST_SUITE("scenario/pins") {
     CHECK(world.reporters().at(0) != reporter);
   }
 
+  TEST_CASE("a rollout writes no status and moves no copy, and neither does a new Node") {
+    for (const std::uint64_t seed : sim::seeds(8)) {
+      CAPTURE(seed);
+      PinWorld world({.node_count = 6, .seed = seed});
+      world.publish("hf:org/model");
+      world.api().apply("ml", "all", {{"source", "hf:org/model"}, {"nodeSelector", in_pool(0)}});
+      for (std::size_t node = 0; node < 5; ++node) put_in_pool(world, node, 0);
+      for (const char* name : {"a", "b", "c", "d"})
+        world.api().apply("ml", name, {{"source", "hf:org/model"}, {"copies", 1}});
+      world.kill(5);
+      world.run_for(10min);
+      const std::size_t jobs = world.job_count();
+      world.start(5);
+      for (std::size_t node = 0; node < 6; ++node) {
+        world.kill(node);
+        check_quiet(world, 20s);
+        world.start(node);
+        check_quiet(world, 5s);
+      }
+      check_quiet(world, 10min);
+      CHECK(world.job_count() == jobs);
+      check_all_pins(world, 6);
+    }
+  }
+
+  TEST_CASE("copies go to nodes that can hold them, and come to rest if none can") {
+    for (const std::uint64_t seed : sim::seeds(8)) {
+      CAPTURE(seed);
+      PinWorld world({.node_count = 20, .seed = seed});
+      world.publish("hf:org/model");
+      for (std::size_t node = 0; node < 20; ++node) world.set_full(node, node % 3 == 0);
+      world.api().apply("ml", "a", {{"source", "hf:org/model"}, {"copies", 3}});
+      world.run_for(5min);
+      check_all_pins(world, 20);
+      for (std::size_t node = 0; node < 20; ++node) {
+        if (!world.held(node).empty()) world.kill(node);
+        world.set_full(node, true);
+      }
+      world.run_for(15min);
+      CHECK(world.api().pin("ml", "a").status.stalled.reason == "NoRoom");
+      check_quiet(world, 30min);
+    }
+  }
+
   TEST_CASE("the smaller part of a partition leaves the status to the larger one") {
     for (const std::uint64_t seed : sim::seeds(8)) {
       CAPTURE(seed);
@@ -189,7 +233,7 @@ TEST_SUITE("scenario/pins") {
       world.api().apply("ml", "model", {{"source", "hf:org/model"}});
       world.run_for(3min);
       world.partition(3);
-      world.run_for(3min);
+      world.run_for(4min);
       CHECK(world.reporters().size() == 2);
       check_quiet(world, 20min);
       CHECK(world.api().pin("ml", "model").status.ready_count == 4);

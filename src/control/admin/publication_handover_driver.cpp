@@ -3,6 +3,7 @@
 
 #include "control/commands/cluster_commands_driver.hpp"
 #include "control/commands/node_selector.hpp"
+#include "control/engine/pin_owner.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
@@ -25,7 +26,7 @@ std::vector<SnapshotPtr> PublicationHandover::pinned() const {
       const auto is_it = [&](const mirror::PublicationName& other) {
         return other.name == one.snapshot->pin.name && other.version == one.snapshot->version;
       };
-      if (pinner_of(*one.snapshot, deps_.cache.pins()) != Pinner::nobody &&
+      if (deps_.cache.pins().holds(one.snapshot->pin, one.snapshot->files.front().digest) &&
           std::ranges::none_of(gone, is_it))
         found.push_back(one.snapshot);
     }
@@ -39,6 +40,8 @@ std::vector<Taker> PublicationHandover::takers_of(const Snapshot& snapshot,
   for (const ClusterAnswers::Node& node : answers.nodes) {
     const gossip::Member* member = deps_.core.distributor().gossip().find(node.id);
     if (member == nullptr || member->is_self || member->draining) continue;
+    // Of two nodes that begin to drain at once, at least one learns of the other this way.
+    if (node.report && node.report->is_draining) continue;
     Taker& taker = takers.emplace_back(Taker{node.id, node.zone});
     if (!node.report) continue;
     for (const NameRow& row : node.report->rows) {
@@ -56,7 +59,14 @@ asio::awaitable<std::string> PublicationHandover::hand_over(SnapshotPtr snapshot
                                                             std::vector<Taker> takers) {
   // Its time may have run out while others were handed over.
   const Pinner pinner = pinner_of(*snapshot, deps_.cache.pins());
-  if (pinner == Pinner::nobody) co_return "";
+  if (pinner == Pinner::nobody) {
+    // Only its spec says where a declared pin belongs, and a pin of the taker would outlast it.
+    const std::set<std::string> owners =
+        deps_.cache.pins().holders_of(snapshot->pin, {snapshot->files.front().digest});
+    if (owners.empty() || std::ranges::any_of(takers, &Taker::has_pin)) co_return "";
+    co_return "only this node keeps it, for " + shown_owners(owners) +
+        "; let that select another node too, or delete it";
+  }
   const bool adds_copy = pinner == Pinner::publish && !handed_.contains(snapshot->id());
   std::string problem = "no other node stays";
   for (const HandoverStep& step : plan_handover(*snapshot, pinner, adds_copy, std::move(takers))) {

@@ -76,9 +76,16 @@ std::string read_min_ready(const nlohmann::json& fields, PinSpec& spec) {
 std::string pin_size_problem(const PinKey& key, const PinSpec& spec) {
   constexpr std::size_t resolved_bytes_max = 256;  // the version, the size and the times
   const std::size_t bytes = PinRecord{key, spec.content, spec.placement}.encode().size();
-  return bytes + resolved_bytes_max <= NameRecords::value_bytes_max
+  if (spec.copies > PinPlacement::copies_max)
+    return "spec.copies has the limit of 100; select more nodes by a label instead";
+  constexpr std::size_t holder_bytes_max = 21;
+  const std::size_t holder_count =
+      spec.copies == 0 ? 0 : spec.copies + PinPlacement::spare_holders_max;
+  return bytes + resolved_bytes_max + holder_count * holder_bytes_max <=
+                 NameRecords::value_bytes_max
              ? ""
-             : "the spec has the limit of 7 KiB; use fewer patterns, and label the nodes instead "
+             : "the spec has the limit of 7 KiB, or 5 KiB with many copies; use fewer patterns, "
+               "and label the nodes instead "
                "of listing them";
 }
 

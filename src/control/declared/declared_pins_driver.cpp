@@ -50,7 +50,12 @@ void DeclaredPins::start() {
     own_node_ = std::make_unique<k8s::Collection<k8s::Labels>>(
         deps_.executor, api, "/api/v1/nodes?fieldSelector=metadata.name%3D" + pod_.node,
         read_own_labels);
-    deps_.reports.report_pins_with([this] { return keeper_.core().report(); });
+    deps_.reports.report_pins_with([this] {
+      // Just after the start, the reporter had better keep the last report.
+      const k8s::ListWatch& labels = own_node_->state();
+      const bool is_known = keeper_.core().summary() && (has_labels_ || labels.error());
+      return is_known ? std::optional(keeper_.core().report()) : std::nullopt;
+    });
   } else if (config.pins) {
     log.warn("kubernetes.pins needs a pod and kubernetes.node, so this node follows no Pin");
   }
@@ -79,6 +84,7 @@ void DeclaredPins::follow_own_node() {
     logger(LogModule::kubernetes)
         .warn("Kubernetes API: cannot follow the labels of this Node: {}", error.message());
   if (!own_node_->objects().take_news()) return;
+  has_labels_ = true;
   for (const auto& [name, labels] : own_node_->objects().values())
     keeper_.core().set_labels(labels);
 }

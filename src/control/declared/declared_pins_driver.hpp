@@ -46,6 +46,7 @@ class DeclaredPins {
   /// Null unless this node follows the resource.
   std::unique_ptr<k8s::Collection<k8s::Labels>> own_node_;
   boost::system::error_code own_node_error_;  ///< the last one in the log
+  bool has_labels_ = false;
   std::optional<std::uint64_t> records_hash_;
   std::map<PinKey, std::string> record_texts_;
   WantedPins records_;

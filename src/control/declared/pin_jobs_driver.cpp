@@ -56,12 +56,12 @@ asio::awaitable<void> PinJobs::run(PinKey key, PinContent content, PinOrder orde
       .include = content.include,
       .exclude = content.exclude,
       .as_caller = key.is_tenant(pod_.namespace_name) || !content.secret_name.empty()};
-  Fetched fetched;
-  if (!problem) problem = co_await run_job(command, access.authorization, order, &fetched);
+  Outcome outcome;
+  if (!problem) problem = co_await run_job(command, access.authorization, order, &outcome);
   running_.erase(order.owner);
-  if (!problem) co_return done(std::move(fetched));
-  hide_secrets(problem->message, access.secrets);
-  done(std::unexpected(*std::move(problem)));
+  if (problem) hide_secrets(problem->message, access.secrets);
+  outcome.problem = std::move(problem);
+  done(std::move(outcome));
 }
 
 asio::awaitable<Result<k8s::ApiAnswer>> PinJobs::get(std::string path) {
@@ -114,7 +114,7 @@ PinJobs::Failure PinJobs::read_secret(PinKey key, std::string name, Access* acce
 }
 
 PinJobs::Failure PinJobs::run_job(ops::NodeCommand command, std::string authorization,
-                                  PinOrder order, Fetched* fetched) {
+                                  PinOrder order, Outcome* outcome) {
   const auto running = running_.find(order.owner);
   if (running != running_.end() && running->second.is_canceled)
     co_return PinProblem{.message = caller_gone_problem};
@@ -134,8 +134,9 @@ PinJobs::Failure PinJobs::run_job(ops::NodeCommand command, std::string authoriz
                                         ? "the origin has not answered within a minute"
                                         : progress.warning};
   }
+  *outcome = {std::nullopt, *made, !job.progress->is_unconfirmed(), job.progress->fetched_bytes(),
+              progress.have_bytes};
   if (*made == nullptr) co_return PinProblem{job.progress->cause(), progress.problem};
-  *fetched = {*made, !job.progress->is_unconfirmed()};
   co_return std::nullopt;
 }
 

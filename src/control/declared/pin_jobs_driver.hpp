@@ -11,8 +11,6 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 
-#include <expected>
-
 namespace waggle::node {
 
 class CacheJobs;
@@ -39,11 +37,13 @@ class PinJobs {
   /// A slow origin must not keep the reporter from the other Pins.
   static constexpr Duration resolution_time_max = std::chrono::minutes(1);
 
-  struct Fetched {
-    SnapshotPtr snapshot;
+  struct Outcome {
+    std::optional<PinProblem> problem{};
+    SnapshotPtr snapshot{};    ///< unless there is a problem
     bool is_confirmed = true;  ///< by the origin
+    std::uint64_t fetched_bytes = 0;
+    std::uint64_t have_bytes = 0;
   };
-  using Outcome = std::expected<Fetched, PinProblem>;
 
   /// @param api  null outside of a pod; must outlive the object
   PinJobs(PinDeps deps, k8s::ApiDriver* api, k8s::PodIdentity pod)
@@ -72,7 +72,7 @@ class PinJobs {
   Failure read_source(PinKey key, std::string hash, Access* access);
   Failure read_secret(PinKey key, std::string name, Access* access);
   Failure run_job(ops::NodeCommand command, std::string authorization, PinOrder order,
-                  Fetched* fetched);
+                  Outcome* outcome);
 
   PinDeps deps_;
   k8s::ApiDriver* api_;

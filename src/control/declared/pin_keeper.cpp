@@ -25,10 +25,11 @@ class PinQuota {
   std::optional<PinProblem> take(const PinKey& key, std::uint64_t bytes) {
     std::uint64_t& own = by_namespace_[key.namespace_name()];
     if (bytes > settings_.namespace_bytes_max - own)
-      return PinProblem{FailureCause::no_room,
-                        "the Pins of a namespace may hold " +
-                            format_bytes(settings_.namespace_bytes_max) +
-                            " on this node; delete one, or have the chart's pins.quota raised"};
+      return PinProblem{
+          FailureCause::no_room,
+          "it needs " + format_bytes(bytes) + " more, but the Pins of a namespace may hold " +
+              format_bytes(settings_.namespace_bytes_max) + " on this node, and have " +
+              format_bytes(own) + "; pin less, or have the chart's pins.quota raised"};
     if (bytes > settings_.tenants_bytes_max - total_)
       return PinProblem{FailureCause::no_room,
                         "the Pins of all namespaces together may hold " +
@@ -83,7 +84,7 @@ void PinKeeper::set_held(HeldPins held) {
 void PinKeeper::select() {
   for (auto& [key, entry] : entries_) {
     const PinPlacement& placement = entry.record->placement;
-    if (entry.rank > placement.rank_max) {
+    if (placement.holders && !placement.holders->contains(entry.rank)) {
       entry.is_selected = false;
     } else if (labels_) {
       entry.is_selected = placement.selector.matches(*labels_);
@@ -111,11 +112,12 @@ bool PinKeeper::is_whole(const Entry& entry) const {
 }
 
 bool PinKeeper::needs_job(const Entry& entry) const {
-  return entry.is_selected == true && !entry.is_over_quota && !is_whole(entry);
+  return entry.is_selected == true && !entry.record->is_frozen && !entry.is_over_quota &&
+         !is_whole(entry);
 }
 
 bool PinKeeper::handle_job_end(TimePoint now, const std::string& owner,
-                               std::optional<PinProblem> problem) {
+                               std::optional<PinProblem> problem, JobBytes bytes) {
   WAGGLE_ASSERT(running_.contains(owner));
   running_.erase(owner);
   due_ = {};
@@ -123,9 +125,13 @@ bool PinKeeper::handle_job_end(TimePoint now, const std::string& owner,
   if (canceled_.erase(owner) > 0 || entry == nullptr || entry->owner != owner) return false;
   if (is_whole(*entry)) return false;
   const auto before = entry->problem;
-  note_pin_problem(entry->problem, problem.value_or(PinProblem{FailureCause::changed,
-                                                               "the cache lacks a part of it"}));
-  entry->due = now + entry->backoff.next_delay();
+  PinProblem news =
+      problem.value_or(PinProblem{FailureCause::changed, "the cache lacks a part of it"});
+  const bool was_in_vain = bytes.fetched > 0 && bytes.have <= entry->have_bytes;
+  entry->have_bytes = std::max(entry->have_bytes, bytes.have);
+  if (was_in_vain) news.message += "; the origin may be sending wrong bytes, see waggled's log";
+  note_pin_problem(entry->problem, std::move(news));
+  entry->due = now + (was_in_vain ? entry->waste_backoff : entry->backoff).next_delay();
   return entry->problem != before;
 }
 
@@ -189,7 +195,8 @@ void PinKeeper::apply_quota(Actions& actions) {
     counted.emplace_back(entry, bytes);
   }
   for (const auto& [entry, bytes] : counted) {
-    const bool grows = entry->is_selected == true && !is_whole(*entry) && entry->bytes > bytes;
+    const bool grows = entry->is_selected == true && !entry->record->is_frozen &&
+                       !is_whole(*entry) && entry->bytes > bytes;
     const auto problem = quota.take(entry->record->key, grows ? entry->bytes - bytes : 0);
     if (std::exchange(entry->is_over_quota, problem.has_value()) || problem)
       entry->problem = problem;
@@ -202,7 +209,8 @@ void PinKeeper::run_jobs(TimePoint now, Actions& actions) {
     ++counts[PinKey{owner}.namespace_name()];
     const Entry* entry = entry_of(owner);
     const bool is_wanted = entry != nullptr && entry->owner == owner &&
-                           entry->is_selected != false && !entry->is_over_quota;
+                           entry->is_selected != false && !entry->is_over_quota &&
+                           !entry->record->is_frozen;
     if (!is_wanted && canceled_.insert(owner).second) actions.cancel.push_back(owner);
   }
   // All nodes take the same order, so they share the downloads.
@@ -210,6 +218,8 @@ void PinKeeper::run_jobs(TimePoint now, Actions& actions) {
     if (entry->is_selected == false || is_whole(*entry)) {
       entry->problem.reset();
       entry->backoff.reset();
+      entry->waste_backoff.reset();
+      entry->have_bytes = 0;
     }
     if (!needs_job(*entry) || running_.contains(entry->owner)) continue;
     if (now < entry->due) {
@@ -273,7 +283,7 @@ void PinKeeper::summarize() {
   Summary& summary = summary_.emplace(Summary());
   report_.rows.clear();
   for (const auto& [key, entry] : entries_) {
-    if (entry.is_selected == false) continue;
+    if (entry.is_selected == false || entry.record->is_frozen) continue;
     const PinReport::Row row = row_of(entry);
     if (!key.is_preload()) report_.rows[entry.stamp] = row;
     if (row.is_ready) {

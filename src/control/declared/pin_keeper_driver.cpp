@@ -85,14 +85,16 @@ void PinKeeperDriver::fetch(const PinRecordPtr& record) {
     const std::string owner = record->owner();
     const std::string subject = shown_pin_key(record->key.text);
     auto&& log = logger(LogModule::kubernetes);
-    if (outcome) {
-      const Snapshot& made = *outcome->snapshot;
+    const std::optional<PinProblem>& problem = outcome.problem;
+    if (!problem) {
+      const Snapshot& made = *outcome.snapshot;
       if (made.blobs().empty()) without_blobs_[owner] = {made.version, 0, true};
       log.info("pinned {} at {} for {}", made.pin.name, short_pin_version(made.version), subject);
     }
     read_held();
-    const auto problem = outcome ? std::nullopt : std::optional(outcome.error());
-    if (core_.handle_job_end(steady_now(), owner, problem) && problem) {
+    if (core_.handle_job_end(steady_now(), owner, problem,
+                             {outcome.fetched_bytes, outcome.have_bytes}) &&
+        problem) {
       const std::string& source = record->content.source;
       log.warn("cannot pin {} for {}: {}", printable_text(source.substr(0, source.find('?'))),
                subject, printable_text(problem->message));

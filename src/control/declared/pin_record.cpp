@@ -9,8 +9,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace waggle::node {
 namespace {
 
@@ -63,7 +61,7 @@ std::string PinContent::hash_of(std::string_view source) {
 }
 
 std::uint64_t PinPlacement::rank_of(const PinKey& key, const std::string& node) {
-  return std::max<std::uint64_t>(hash64_of(key.text + " " + node), 1);
+  return hash64_of(key.text + " " + node);
 }
 
 std::uint64_t PinRecord::stamp() const {
@@ -76,7 +74,8 @@ std::string PinRecord::owner() const { return fmt::format("{}/{:016x}", key.text
 std::string PinRecord::encode() const {
   nlohmann::json fields = json_of_content(content);
   fields.update({{"nodeSelector", placement.selector.to_json()},
-                 {"rankMax", placement.rank_max},
+                 {"holders", placement.holders ? nlohmann::json(*placement.holders) : nullptr},
+                 {"frozen", is_frozen},
                  {"labelNodes", placement.labels_nodes},
                  {"created", created},
                  {"version", version},
@@ -90,16 +89,23 @@ std::optional<PinRecord> PinRecord::decode(PinKey key, std::string_view text) {
   std::string problem;
   auto selector = k8s::LabelSelector::parse(k8s::field_in(fields, "nodeSelector"), problem);
   if (!selector || text_in(fields, "version").empty() || key.is_preload()) return std::nullopt;
+  PinPlacement::Holders holders;
+  if (const nlohmann::json& ranks = k8s::field_in(fields, "holders"); ranks.is_array()) {
+    holders.emplace();
+    for (const nlohmann::json& rank : ranks) {
+      if (rank.is_number_unsigned()) holders->insert(rank.get<std::uint64_t>());
+    }
+  }
   return PinRecord{
       std::move(key),
       {text_in(fields, "source"), text_in(fields, "withheld"), k8s::texts_in(fields, "include"),
        k8s::texts_in(fields, "exclude"), text_in(fields, "secretName")},
-      {*std::move(selector), k8s::count_in(fields, "rankMax"),
-       k8s::field_in(fields, "labelNodes") == true},
+      {*std::move(selector), std::move(holders), k8s::field_in(fields, "labelNodes") == true},
       text_in(fields, "created"),
       text_in(fields, "version"),
       k8s::count_in(fields, "bytes"),
-      k8s::count_in(fields, "generation")};
+      k8s::count_in(fields, "generation"),
+      k8s::field_in(fields, "frozen") == true};
 }
 
 std::optional<WantedPins> read_preload(std::string_view list, std::uint64_t run) {

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,15 +58,19 @@ struct PinContent {
 
 /// Which nodes hold it.
 struct PinPlacement {
-  static constexpr std::uint64_t all_ranks = UINT64_MAX;
+  static constexpr std::uint64_t copies_max = 100;
+  /// So many nodes beyond `copies` try while others fail. If they fail too, the cause is not in the
+  /// nodes.
+  static constexpr std::uint64_t spare_holders_max = 8;
+  /// With `copies`, the rank_of() each node that should hold it. nullopt: all selected ones.
+  using Holders = std::optional<std::set<std::uint64_t>>;
 
   k8s::LabelSelector selector{};
-  /// With `copies`, only the nodes up to this rank_of() hold it. So the record lists no nodes.
-  std::uint64_t rank_max = all_ranks;
+  Holders holders{};
   bool labels_nodes = false;
   bool operator==(const PinPlacement&) const = default;
 
-  /// Rendezvous hashing. Never 0.
+  /// Rendezvous hashing.
   [[nodiscard]] static std::uint64_t rank_of(const PinKey& key, const std::string& node);
 };
 
@@ -77,6 +82,8 @@ struct PinRecord {
   std::string version{};  ///< empty for a preload entry: each node takes the current one
   std::uint64_t bytes = 0;
   std::uint64_t generation = 0;  ///< of the Pin, when the version was resolved
+  /// The spec is invalid or names other content, so nodes keep what they have and fetch nothing.
+  bool is_frozen = false;
   bool operator==(const PinRecord&) const = default;
 
   /// Stands for the key, the content, the version and, of a preload entry, the generation.

@@ -233,37 +233,42 @@ void PinReporter::work_out(TimePoint now, Entry& entry, const std::string& clock
   if (const auto resolved = std::exchange(entry.resolved, std::nullopt)) {
     const bool is_same =
         record && record->content == pin.spec.content && record->version == resolved->version;
-    record = PinRecord{
-        pin.key,       pin.spec.content,  record ? record->placement : PinPlacement{.rank_max = 0},
-        pin.created,   resolved->version, is_same ? record->bytes : resolved->bytes,
-        pin.generation};
+    PinPlacement placement = record ? record->placement : pin.spec.placement;
+    if (!record && pin.spec.copies > 0) placement.holders.emplace();
+    record = PinRecord{pin.key,       pin.spec.content,  std::move(placement),
+                       pin.created,   resolved->version, is_same ? record->bytes : resolved->bytes,
+                       pin.generation};
   }
+  const bool is_current = record && entry.refusal.empty() && record->content == pin.spec.content;
   PinStatus status{pin.generation};
-  std::optional<std::uint64_t> stamp;
-  if (record && entry.refusal.empty() && record->content == pin.spec.content) {
-    status.version = record->version;
-    status.bytes = record->bytes;
-    stamp = record->stamp();
-  }
-  const PinCensus::Count count = census_.count(pin, stamp, status);
-  if (record && entry.refusal.empty()) {
-    // With `copies`, a holder stays until the nodes that replace it are ready.
-    const bool may_shrink = stamp && status.ready_count == status.desired_count;
-    const std::uint64_t rank_max =
-        std::max(count.rank_max, may_shrink ? 0 : record->placement.rank_max);
-    record->placement = pin.spec.placement;
-    record->placement.rank_max = rank_max;
+  const PinCensus::Count count = census_.count(pin, is_current ? &*record : nullptr, status);
+  std::string kept;
+  if (record) {
+    if (is_current) {
+      status.version = record->version;
+      status.bytes = record->bytes;
+    } else {
+      kept = "; nodes that hold " + record->content.source + " keep it meanwhile";
+    }
+    if (entry.refusal.empty()) {
+      const PinPlacement::Holders holders = is_current ? count.holders : record->placement.holders;
+      record->placement = pin.spec.placement;
+      record->placement.holders = holders;
+    }
+    record->is_frozen = !is_current;
     write_record(now, *std::move(record), actions);
   }
   entry.is_fetching = count.is_fetching;
   if (count.is_version_lost && !entry.problem)
     entry.resolve_due = std::min(entry.resolve_due, entry.resolved_at + lost_version_gap);
   // The record has gone, or another reporter has written an older spec's.
-  if (!stamp && !entry.problem) entry.resolve_due = std::min(entry.resolve_due, now);
+  if (!is_current && !entry.problem) entry.resolve_due = std::min(entry.resolve_due, now);
 
   std::optional<PinStatus::Problem> own;
-  if (entry.problem) own = {"", pin_reason_of(entry.problem->cause), entry.problem->message};
-  if (!entry.refusal.empty()) own = {"", "Invalid", entry.refusal};
+  if (entry.problem)
+    own = {"", pin_reason_of(entry.problem->cause),
+           pin.spec.content.source + ": " + entry.problem->message + kept};
+  if (!entry.refusal.empty()) own = {"", "Invalid", entry.refusal + kept};
   status.conclude(pin.spec.needed_of(status.desired_count), own);
   status.date(pin.status, clock);
   entry.unsent = status == pin.status ? std::nullopt : std::optional(std::move(status));
@@ -277,6 +282,12 @@ bool PinReporter::may_write(TimePoint now, const Entry& entry) const {
   if (!is_tried && !is_new_spec && entry.unsent->version.empty()) return false;
   // Until the new spec is resolved, `Ready` would be about the old version.
   if (!is_tried && is_new_spec && entry.unsent->ready.is_true) return false;
+  // The reporter before this one, for example, may only be restarting.
+  const PinStatus& written = entry.pin.status;
+  if (!census_.is_settled() && !is_new_spec && entry.unsent->version == written.version &&
+      entry.unsent->problems != written.problems &&
+      entry.unsent->ready_count <= written.ready_count)
+    return false;
   const bool is_final = entry.unsent->ready.is_true || entry.unsent->stalled.is_true;
   return is_final || now - entry.changed_at >= first_write_delay;
 }

@@ -73,10 +73,10 @@ void PinReporterDriver::resolve(const PinKey& key, PinContent content) {
   const auto done = [weak = weak_from_this(), key](const PinJobs::Outcome& outcome) {
     const auto self = weak.lock();
     if (!self) return;
-    if (!outcome) return self->core_.handle_unresolved(steady_now(), key, outcome.error());
-    const Snapshot& found = *outcome->snapshot;
+    if (outcome.problem) return self->core_.handle_unresolved(steady_now(), key, *outcome.problem);
+    const Snapshot& found = *outcome.snapshot;
     self->core_.handle_resolved(steady_now(), key,
-                                {found.version, found.bytes, outcome->is_confirmed});
+                                {found.version, found.bytes, outcome.is_confirmed});
   };
   jobs_.start(key, std::move(content), {.only_resolves = true}, done);
 }
@@ -93,7 +93,8 @@ boost::asio::awaitable<void> PinReporterDriver::ask_members(std::weak_ptr<PinRep
   for (ClusterAnswers::Node& node : answers.nodes) {
     members.push_back({node.id, node.report || self->deps_.core.distributor().is_live(node.id),
                        node.report.has_value(),
-                       node.report ? std::move(node.report->pins) : std::nullopt});
+                       node.report ? std::move(node.report->pins) : std::nullopt,
+                       node.report && node.report->is_draining});
   }
   self->core_.handle_round(steady_now(), std::move(members));
 }

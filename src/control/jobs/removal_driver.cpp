@@ -61,7 +61,9 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     const std::set<std::string> owners = owners_matching(deps_.pins, pins);
     for (const std::string& owner : owners)
       blobs_.merge(remove_pins(deps_.pins, pins, owner).value_or(std::set<Digest>()));
-    if (!owners.empty()) progress_->warn("it is fetched again for " + shown_owners(owners));
+    if (!owners.empty())
+      progress_->warn("unless its origin has lost it too, it is fetched again for " +
+                      shown_owners(owners));
     if (!has_found && request_.find_blobs && blobs_.empty()) {
       std::string commit;
       const std::string problem = co_await request_.find_blobs(&blobs_, &commit);

@@ -113,6 +113,7 @@ boost::asio::awaitable<ClusterAnswers> ClusterReports::ask(const NodeSelector* s
 
 NodeReport ClusterReports::own_report(Detail detail) const {
   NodeReport report = own_report_(detail);
+  report.is_draining = core_.distributor().gossip().find(core_.distributor().self())->draining;
   if (own_pins_ && detail == Detail::totals) report.pins = own_pins_();
   return report;
 }

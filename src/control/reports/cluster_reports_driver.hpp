@@ -31,7 +31,9 @@ class ClusterReports {
                  std::function<NodeReport(Detail)> own_report);
 
   /// Sets the source of NodeReport::pins.
-  void report_pins_with(std::function<PinReport()> own_pins) { own_pins_ = std::move(own_pins); }
+  void report_pins_with(std::function<std::optional<PinReport>()> own_pins) {
+    own_pins_ = std::move(own_pins);
+  }
   [[nodiscard]] bool is_busy() const { return queries_.size() >= queries_max; }
   /// @param selector  null: only this node, whose rows may name any holder; must outlive the call
   [[nodiscard]] boost::asio::awaitable<ClusterAnswers> ask(const NodeSelector* selector,
@@ -57,7 +59,7 @@ class ClusterReports {
   RandomSource& random_;
   std::map<std::string, std::string> labels_;
   std::function<NodeReport(Detail)> own_report_;
-  std::function<PinReport()> own_pins_;
+  std::function<std::optional<PinReport>()> own_pins_;
   std::map<std::uint64_t, Query*> queries_;
   std::deque<Served> served_;  ///< oldest first
 };

@@ -42,7 +42,11 @@ PinReport read_pin_report(MsgReader& in) {
 
 Bytes NodeReport::encode() const {
   MsgWriter out;
-  out.array(pins ? 13 : 12).boolean(is_selected).str(version).boolean(is_paused);
+  const bool has_more = is_draining || pins;
+  out.array(12U + (has_more ? 1U : 0U) + (pins ? 1U : 0U))
+      .boolean(is_selected)
+      .str(version)
+      .boolean(is_paused);
   out.uint(cache_bytes).uint(cache_max_bytes).uint(disk_free_bytes);
   out.uint(traffic.received.local).uint(traffic.received.peer).uint(traffic.received.upstream);
   out.uint(traffic.uploaded).uint(traffic.unsaved);
@@ -57,6 +61,7 @@ Bytes NodeReport::encode() const {
     out.boolean(row.is_complete).boolean(row.is_pinned).boolean(row.is_mounted);
     out.boolean(row.is_loose).boolean(row.is_secret);
   }
+  if (has_more) out.boolean(is_draining);
   if (pins) write_pin_report(out, *pins);
   return out.take();
 }
@@ -86,6 +91,7 @@ std::optional<NodeReport> NodeReport::decode(ByteView bytes) {
     list.merge(fields);
   }
   in.merge(list);
+  if (in.remaining() > 0) report.is_draining = in.boolean();
   if (in.remaining() > 0) report.pins = read_pin_report(in);
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }

@@ -27,6 +27,7 @@ struct NodeReport {
   std::uint64_t disk_free_bytes = 0;
   ops::Traffic traffic{};
   std::vector<NameRow> rows{};
+  bool is_draining = false;
   std::optional<PinReport> pins{};  ///< nullopt: the node does not follow the resource Pin
 
   [[nodiscard]] Bytes encode() const;

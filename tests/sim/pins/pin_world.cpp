@@ -189,7 +189,9 @@ std::vector<node::MemberPins> PinWorld::ask_members(std::size_t index) {
     const bool answers = node.process && (index < cut_) == (other < cut_) &&
                          (other == index || !random_.chance(settings_.lost_report_share));
     members.push_back({node.id, looks_live(index, other), answers,
-                       answers ? std::optional(node.process->keeper.report()) : std::nullopt});
+                       answers && node.process->keeper.summary()
+                           ? std::optional(node.process->keeper.report())
+                           : std::nullopt});
   }
   return members;
 }

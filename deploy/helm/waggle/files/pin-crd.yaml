@@ -81,6 +81,7 @@ spec:
                   description: Only so many of the selected nodes hold it. By default all.
                   type: integer
                   minimum: 1
+                  maximum: 100
                 labelNodes:
                   description: Each holder gets the label NAMESPACE.pin.waggle.dev/NAME, with the version as its value.
                   type: boolean

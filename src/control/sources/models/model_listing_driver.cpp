@@ -187,7 +187,10 @@ asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps, const Mo
     page = co_await read_model_document(deps, request, route, listed);
   }
   auto files = selection.files();
-  if (!files) co_return files.error().message;
+  if (!files) {
+    listed->trouble = Trouble(files.error().message, FailureCause::not_found);
+    co_return files.error().message;
+  }
   listed->files = std::move(*files);
   co_return "";
 }

@@ -80,7 +80,7 @@ JobStep ObjectListing::read_pages() {
     token = listing.next_token;
   }
   auto selected = selection.take(makes_files());
-  if (!selected) co_return selected.error().message;
+  if (!selected) co_return Trouble(selected.error().message, FailureCause::not_found);
   objects_ = std::move(*selected);
   co_return std::nullopt;
 }

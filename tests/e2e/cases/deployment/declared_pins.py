@@ -172,6 +172,7 @@ def _(context):
     site.kube.add_secret("team", "token", {"HF_TOKEN": "hf_wrong"})
     rows = [("waggle", "misspelt", {"source": "hf:org/frist"}, "NotFound", "org/frist"),
             ("waggle", "malformed", {"source": "hf:"}, "Invalid", "spec.source"),
+            ("waggle", "nothing", {"source": "hf:org/first", "include": ["*.gguf"]}, "NotFound", "hf:org/first"),
             ("waggle", "hasty", {"source": "hf:org/first", "refresh": "1s"}, "Invalid", "spec.refresh"),
             ("waggle", "huge", {"source": "hf:org/huge"}, "NoRoom", "cache.max_bytes"),
             ("waggle", "nowhere", {"source": "hf:org/huge", "nodeSelector": {"matchLabels": {"pool": "none"}}}, "NoNodes", ""),
@@ -193,6 +194,24 @@ def _(context):
     site.apply("misspelt", source="hf:org/first")
     for namespace, name in (("team", "refused"), ("ml", "second"), ("waggle", "misspelt")):
         expect("problems" not in site.kube.wait_pin(namespace, name)["status"], f"{name} still has a problem")
+
+
+@case("a node does not drain while it alone keeps a Pin's publication")
+def _(context):
+    site = Site(context, ["cpu", "gpu", "cpu"])
+    publisher, holder, other = site.cluster.start().nodes
+    tree = write_tree(context.scratch.dir("tree"), {"weights": os.urandom(MIB)})
+    run(publisher, "publish", tree, "waggle://run", "--public")
+    site.apply("run", "ml", source="waggle://run", nodeSelector=GPU)
+    site.kube.wait_pin("ml", "run")
+    run(publisher, "unpin", "waggle://run")
+    expect("the Pin ml/run" in run(holder, "drain", "--stay", status=1).stderr, "the drain names the Pin")
+    site.label(other, pool="gpu")
+    site.kube.wait_pin("ml", "run", ready=2)
+    run(holder, "drain", "--stay")
+    site.kube.change("pins", "ml", "run", None)
+    for node in site.nodes:
+        wait_pinned(node, [])
 
 
 @case("a preload entry that fails is an event and a metric, and holds up no other; the startup taint waits for the others")

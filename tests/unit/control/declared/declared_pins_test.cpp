@@ -141,6 +141,42 @@ TEST_SUITE("control/declared") {
     CHECK(node.finish(fitting, 100).release == std::vector{old->owner()});
   }
 
+  TEST_CASE("a frozen record ends its download and needs no quota, but what is held stays") {
+    QuotaNode node;
+    const auto held = record_of("a/1", 30);
+    const auto fetching = record_of("a/2", 70);
+    const auto waiting = record_of("a/3", 70);
+    node.want({held, fetching, waiting});
+    node.finish(held, 30);
+    const auto frozen = [](PinRecord record) {
+      record.is_frozen = true;
+      return std::make_shared<const PinRecord>(std::move(record));
+    };
+    const PinKeeper::Actions actions = node.want({frozen(*held), frozen(*fetching), waiting});
+    CHECK(actions.cancel == std::vector{fetching->owner()});
+    CHECK(actions.release.empty());
+    CHECK(actions.fetch == std::vector{waiting});
+  }
+
+  TEST_CASE("downloads that keep nothing are repeated seldom, and others at once") {
+    const auto attempts_in_a_day = [](std::uint64_t fetched_bytes, std::uint64_t gain) {
+      QuotaNode node;
+      const auto record = record_of("a/1", 1);
+      std::uint64_t count = node.want({record}).fetch.size();
+      const TimePoint end = node.now + 24h;
+      for (bool is_running = true; node.now < end; count += is_running ? 1 : 0) {
+        if (is_running)
+          node.keeper.handle_job_end(node.now, record->owner(), PinProblem(),
+                                     {fetched_bytes, count * gain});
+        is_running = !node.keeper.advance(node.now += 10s).fetch.empty();
+      }
+      return count;
+    };
+    CHECK(attempts_in_a_day(1000, 0) <= 30);
+    CHECK(attempts_in_a_day(1000, 1) >= 720);
+    CHECK(attempts_in_a_day(0, 0) >= 720);
+  }
+
   TEST_CASE("one tenant's many Pins leave jobs to the others") {
     QuotaNode node;
     std::vector<PinRecordPtr> records{record_of("b/1", 1)};
