@@ -12,6 +12,7 @@ enum class FailureCause : std::uint8_t {
   denied = 2,     ///< the credentials are missing or refused
   no_room = 3,    ///< in the cache, on the disk or in a quota
   changed = 4,    ///< the origin no longer has the version that was asked for
+  corrupt = 5,    ///< the origin has sent bytes that do not match their digest
 };
 
 }  // namespace waggle

@@ -215,6 +215,13 @@ TEST_SUITE("scenario/pins") {
       world.api().apply("ml", "a", {{"source", "hf:org/model"}, {"copies", 3}});
       world.run_for(5min);
       check_all_pins(world, 20);
+      std::size_t drained = 0;
+      while (world.held(drained).empty()) ++drained;
+      world.drain(drained);
+      check_quiet(world, 4min);
+      world.run_for(6min);
+      CHECK(world.held(drained).empty());
+      check_all_pins(world, 20);
       for (std::size_t node = 0; node < 20; ++node) {
         if (!world.held(node).empty()) world.kill(node);
         world.set_full(node, true);

@@ -134,8 +134,7 @@ PinJobs::Failure PinJobs::run_job(ops::NodeCommand command, std::string authoriz
                                         ? "the origin has not answered within a minute"
                                         : progress.warning};
   }
-  *outcome = {std::nullopt, *made, !job.progress->is_unconfirmed(), job.progress->fetched_bytes(),
-              progress.have_bytes};
+  *outcome = {std::nullopt, *made, !job.progress->is_unconfirmed()};
   if (*made == nullptr) co_return PinProblem{job.progress->cause(), progress.problem};
   co_return std::nullopt;
 }

@@ -41,8 +41,6 @@ class PinJobs {
     std::optional<PinProblem> problem{};
     SnapshotPtr snapshot{};    ///< unless there is a problem
     bool is_confirmed = true;  ///< by the origin
-    std::uint64_t fetched_bytes = 0;
-    std::uint64_t have_bytes = 0;
   };
 
   /// @param api  null outside of a pod; must outlive the object

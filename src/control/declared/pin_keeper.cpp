@@ -117,7 +117,7 @@ bool PinKeeper::needs_job(const Entry& entry) const {
 }
 
 bool PinKeeper::handle_job_end(TimePoint now, const std::string& owner,
-                               std::optional<PinProblem> problem, JobBytes bytes) {
+                               std::optional<PinProblem> problem) {
   WAGGLE_ASSERT(running_.contains(owner));
   running_.erase(owner);
   due_ = {};
@@ -127,11 +127,10 @@ bool PinKeeper::handle_job_end(TimePoint now, const std::string& owner,
   const auto before = entry->problem;
   PinProblem news =
       problem.value_or(PinProblem{FailureCause::changed, "the cache lacks a part of it"});
-  const bool was_in_vain = bytes.fetched > 0 && bytes.have <= entry->have_bytes;
-  entry->have_bytes = std::max(entry->have_bytes, bytes.have);
-  if (was_in_vain) news.message += "; the origin may be sending wrong bytes, see waggled's log";
+  const bool is_corrupt = news.cause == FailureCause::corrupt;
+  if (is_corrupt) news.message += "; its bytes from the origin do not match their digest";
   note_pin_problem(entry->problem, std::move(news));
-  entry->due = now + (was_in_vain ? entry->waste_backoff : entry->backoff).next_delay();
+  entry->due = now + (is_corrupt ? entry->waste_backoff : entry->backoff).next_delay();
   return entry->problem != before;
 }
 
@@ -219,7 +218,6 @@ void PinKeeper::run_jobs(TimePoint now, Actions& actions) {
       entry->problem.reset();
       entry->backoff.reset();
       entry->waste_backoff.reset();
-      entry->have_bytes = 0;
     }
     if (!needs_job(*entry) || running_.contains(entry->owner)) continue;
     if (now < entry->due) {

@@ -31,20 +31,15 @@ class PinKeeper {
   /// The node's other jobs, such as pods' mounts, must find room in its table.
   static constexpr std::size_t jobs_max = 16;
   static constexpr std::size_t namespace_jobs_max = 4;
-  /// After a job that has downloaded bytes and kept no more than the one before.
+  /// For an origin that sends wrong bytes: each attempt costs several downloads of the file.
   static constexpr BackoffPolicy waste_policy{
-      .delay_min = std::chrono::seconds(30), .delay_max = std::chrono::hours(1), .growth = 4};
+      .delay_min = std::chrono::minutes(2), .delay_max = std::chrono::hours(1), .growth = 4};
 
   struct Settings {
     std::string node;
     std::string own_namespace;
     std::uint64_t namespace_bytes_max = 0;  ///< for each tenant
     std::uint64_t tenants_bytes_max = 0;    ///< for all of them together
-  };
-  /// Of a job that has failed.
-  struct JobBytes {
-    std::uint64_t fetched;  ///< by this job
-    std::uint64_t have;     ///< of the version, at its end
   };
   struct Actions {
     std::vector<std::string> cancel{};   ///< the jobs of these owners
@@ -69,8 +64,7 @@ class PinKeeper {
   void set_held(HeldPins held);
   /// @param problem  nullopt: set_held() has already told of the new pin
   /// @return whether the problem is news
-  bool handle_job_end(TimePoint now, const std::string& owner, std::optional<PinProblem> problem,
-                      JobBytes bytes = {});
+  bool handle_job_end(TimePoint now, const std::string& owner, std::optional<PinProblem> problem);
   void handle_label_answer(TimePoint now, std::optional<PinProblem> problem);
 
   /// O(1) while nothing is due.
@@ -93,7 +87,6 @@ class PinKeeper {
     bool is_over_quota = false;
     Backoff backoff{pin_retry_policy};
     Backoff waste_backoff{waste_policy};
-    std::uint64_t have_bytes = 0;  ///< the most after any failed job
     TimePoint due{};
   };
   using HeldRange = std::ranges::subrange<HeldPins::const_iterator>;

@@ -92,9 +92,7 @@ void PinKeeperDriver::fetch(const PinRecordPtr& record) {
       log.info("pinned {} at {} for {}", made.pin.name, short_pin_version(made.version), subject);
     }
     read_held();
-    if (core_.handle_job_end(steady_now(), owner, problem,
-                             {outcome.fetched_bytes, outcome.have_bytes}) &&
-        problem) {
+    if (core_.handle_job_end(steady_now(), owner, problem) && problem) {
       const std::string& source = record->content.source;
       log.warn("cannot pin {} for {}: {}", printable_text(source.substr(0, source.find('?'))),
                subject, printable_text(problem->message));

@@ -50,12 +50,13 @@ void note_pin_problem(std::optional<PinProblem>& kept, PinProblem news) {
 }
 
 std::string pin_reason_of(FailureCause cause) {
-  constexpr std::array reasons{"Failed", "NotFound", "Denied", "NoRoom", "Changed"};
+  constexpr std::array reasons{"Failed", "NotFound", "Denied", "NoRoom", "Changed", "Corrupt"};
   return reasons.at(std::to_underlying(cause));
 }
 
 bool PinStatus::Problem::is_lasting() const {
-  return reason == "Invalid" || reason == "NotFound" || reason == "Denied" || reason == "NoRoom";
+  return reason == "Invalid" || reason == "NotFound" || reason == "Denied" || reason == "NoRoom" ||
+         reason == "Corrupt";
 }
 
 PinStatus PinStatus::parse(const nlohmann::json& status) {

@@ -34,6 +34,14 @@ JobStep FileFetch::take(content::BodyPart part) {
 }
 
 JobStep FileFetch::read(content::BlobRef blob) {
+  JobOutcome outcome = co_await read_blob(blob);
+  if (outcome && outcome->error && outcome->cause == FailureCause::other &&
+      outcome->retry != Trouble::Retry::passing && job_.deps.store.is_tainted(blob))
+    outcome->cause = FailureCause::corrupt;
+  co_return outcome;
+}
+
+JobStep FileFetch::read_blob(content::BlobRef blob) {
   hold(blob.digest);
   if (is_needless()) co_return std::nullopt;
   // A chunked response cannot use sendfile.

@@ -58,6 +58,8 @@ class FileFetch {
   [[nodiscard]] JobStep read(content::BlobRef blob);
 
  private:
+  [[nodiscard]] JobStep read_blob(content::BlobRef blob);
+
   const JobContext& job_;
   JobTarget* target_ = job_.target;
   std::size_t index_;

@@ -27,7 +27,7 @@ PinReport read_pin_report(MsgReader& in) {
     row.is_ready = one.boolean();
     if (one.remaining() > 0) {
       const std::uint64_t cause = one.uint();
-      const bool is_known = cause <= to_value(FailureCause::changed);
+      const bool is_known = cause <= to_value(FailureCause::corrupt);
       row.problem = {is_known ? static_cast<FailureCause>(cause) : FailureCause::other,
                      std::string(one.str())};
     }

@@ -191,7 +191,8 @@ std::vector<node::MemberPins> PinWorld::ask_members(std::size_t index) {
     members.push_back({node.id, looks_live(index, other), answers,
                        answers && node.process->keeper.summary()
                            ? std::optional(node.process->keeper.report())
-                           : std::nullopt});
+                           : std::nullopt,
+                       node.is_draining});
   }
   return members;
 }

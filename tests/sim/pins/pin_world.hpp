@@ -38,6 +38,7 @@ class PinWorld {
   void set_reaches_api(std::size_t node, bool reaches) { nodes_[node].reaches_api = reaches; }
   /// Its jobs fail, with a message whose figures change.
   void set_full(std::size_t node, bool is_full) { nodes_[node].is_full = is_full; }
+  void drain(std::size_t node) { nodes_[node].is_draining = true; }
   void run_for(Duration time);
 
   [[nodiscard]] static std::string name_of(std::size_t node) { return "n" + std::to_string(node); }
@@ -80,6 +81,7 @@ class PinWorld {
     node::HeldPins held{};
     bool reaches_api = true;
     bool is_full = false;
+    bool is_draining = false;
   };
   /// The shared state of the nodes that reach each other. The later write wins.
   struct Side {

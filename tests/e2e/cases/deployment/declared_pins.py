@@ -169,10 +169,12 @@ def _(context):
     site.hub.tokens.add("hf_wrong")
     for name, size in {"huge": 40, "first": 3, "second": 3}.items():
         site.model(f"org/{name}", size * MIB)
+    site.hub.corrupt(site.model("org/corrupt").files()["model.safetensors"], 1000)
     site.kube.add_secret("team", "token", {"HF_TOKEN": "hf_wrong"})
     rows = [("waggle", "misspelt", {"source": "hf:org/frist"}, "NotFound", "org/frist"),
             ("waggle", "malformed", {"source": "hf:"}, "Invalid", "spec.source"),
             ("waggle", "nothing", {"source": "hf:org/first", "include": ["*.gguf"]}, "NotFound", "hf:org/first"),
+            ("waggle", "corrupt", {"source": "hf:org/corrupt"}, "Corrupt", "do not match their digest"),
             ("waggle", "hasty", {"source": "hf:org/first", "refresh": "1s"}, "Invalid", "spec.refresh"),
             ("waggle", "huge", {"source": "hf:org/huge"}, "NoRoom", "cache.max_bytes"),
             ("waggle", "nowhere", {"source": "hf:org/huge", "nodeSelector": {"matchLabels": {"pool": "none"}}}, "NoNodes", ""),

@@ -158,23 +158,21 @@ TEST_SUITE("control/declared") {
     CHECK(actions.fetch == std::vector{waiting});
   }
 
-  TEST_CASE("downloads that keep nothing are repeated seldom, and others at once") {
-    const auto attempts_in_a_day = [](std::uint64_t fetched_bytes, std::uint64_t gain) {
+  TEST_CASE("wrong bytes are fetched again seldom, and other failures every two minutes") {
+    const auto attempts_in_a_day = [](FailureCause cause) {
       QuotaNode node;
       const auto record = record_of("a/1", 1);
       std::uint64_t count = node.want({record}).fetch.size();
       const TimePoint end = node.now + 24h;
       for (bool is_running = true; node.now < end; count += is_running ? 1 : 0) {
         if (is_running)
-          node.keeper.handle_job_end(node.now, record->owner(), PinProblem(),
-                                     {fetched_bytes, count * gain});
+          node.keeper.handle_job_end(node.now, record->owner(), PinProblem{cause, ""});
         is_running = !node.keeper.advance(node.now += 10s).fetch.empty();
       }
       return count;
     };
-    CHECK(attempts_in_a_day(1000, 0) <= 30);
-    CHECK(attempts_in_a_day(1000, 1) >= 720);
-    CHECK(attempts_in_a_day(0, 0) >= 720);
+    CHECK(attempts_in_a_day(FailureCause::corrupt) <= 30);
+    CHECK(attempts_in_a_day(FailureCause::other) >= 720);
   }
 
   TEST_CASE("one tenant's many Pins leave jobs to the others") {
