@@ -75,7 +75,7 @@ def _(context):
     control.kubectl("create", "secret", "generic", "hub", "--from-literal=HF_TOKEN=hf_pod")
     for node in nodes:
         control.kubectl("create", "-f", "-", input=reader_pod(node.name, node.name, "hub"))
-    wait_for(lambda: any("of 48.0 MiB" in event["message"] for event in events(control, "n1")), 150,
+    wait_for(lambda: any("of 48.0 MiB" in event.get("message", "") for event in events(control, "n1")), 150,
              "the pod's events show the progress", every=2)
     control.kubectl("wait", "--for=condition=Ready", "pods", "--all", "--timeout=290s")
     share = hub.file_bytes() / repo.size()
@@ -91,7 +91,7 @@ def _(context):
 
     expect_weights()
     control.kubectl("create", "-f", "-", input=reader_pod("stranger", "n1", None))
-    wait_for(lambda: any("HF_TOKEN" in event["message"] for event in events(control, "stranger")), 60,
+    wait_for(lambda: any("HF_TOKEN" in event.get("message", "") for event in events(control, "stranger")), 60,
              "the pod without a token is told what it needs", every=1)
     control.kubectl("-n", "waggle", "rollout", "restart", "daemonset/waggle")
     rolled_out(control)
