@@ -106,6 +106,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="WaggleDiskUnusable", instance="n1"}', value: 1 }
 
+  - name: one of several disks hangs and then fails, one is full, and another node has no disk left
+    interval: 1m
+    input_series:
+      - { series: 'waggle_disk_state{instance="n1", state="healthy"}', values: '1x10' }
+      - { series: 'waggle_cache_disk_state{instance="n1", disk="/a", state="hung"}', values: '1x4 0x5' }
+      - { series: 'waggle_cache_disk_state{instance="n1", disk="/a", state="failed"}', values: '0x4 1x5' }
+      - { series: 'waggle_cache_disk_state{instance="n1", disk="/b", state="full"}', values: '1x10' }
+      - { series: 'waggle_cache_disk_state{instance="n1", disk="/c", state="healthy"}', values: '1x10' }
+      - { series: 'waggle_cache_disk_state{instance="n1", disk="/c", state="missing"}', values: '0x10' }
+      - { series: 'waggle_disk_state{instance="n2", state="healthy"}', values: '0x10' }
+      - { series: 'waggle_disk_state{instance="n2", state="failed"}', values: '1x10' }
+      - { series: 'waggle_cache_disk_state{instance="n2", disk="/a", state="failed"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, instance, disk) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="WaggleCacheDiskDown", instance="n1", disk="/a"}', value: 1 }
+          - { labels: '{alertname="WaggleDiskUnusable", instance="n2"}', value: 1 }
+
   - name: a registry throttles a third of the requests
     interval: 5m
     input_series:

@@ -127,6 +127,19 @@ groups:
           summary: "The disk of {{ $labels.instance }} is {{ $labels.state }}."
           description: The node caches nothing new, and streams from its peers. Run `waggle doctor` there.
 
+      # A node with no working disk has WaggleDiskUnusable instead. `state` is dropped, so that a change of it resets nothing.
+      - alert: WaggleCacheDiskDown
+        expr: |
+          max without (state) (waggle_cache_disk_state{state!~"healthy|full"}) == 1
+          unless ignoring (disk, state) waggle_disk_state{state="healthy"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk {{ $labels.disk }} of {{ $labels.instance }} is missing, failed, hung or read-only."
+          description: >-
+            The node uses its other disks. Run `waggle doctor` there, and look for disk errors in the kernel's log. Then mount or
+            replace the disk, or remove it from cache.disks.
+
       - alert: WagglePeerBanned
         expr: increase(waggle_peer_bans_total[1h]) > 0
         labels: { severity: warning }

@@ -75,7 +75,7 @@ def expect_alerts_fit(prometheus):
     for selector in selectors(ALERTS.read_text()):
         expect(prometheus.query(selector), f"alerts: no series matches {selector}")
     for selector in selectors(ALERT_TESTS.read_text()):
-        own_labels = re.sub(r'(job|instance)="\w+",? ?', "", selector)
+        own_labels = re.sub(r'(job|instance|disk)="[\w/]+",? ?', "", selector)
         expect(prometheus.query(own_labels), f"the alert tests invent {selector}")
     [group] = prometheus.api("rules")["groups"]
     expect_equal({rule["health"] for rule in group["rules"]}, {"ok"}, "the health of the rules")
