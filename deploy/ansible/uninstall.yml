@@ -1,6 +1,6 @@
 # Takes waggle, its cache, keys and host settings away; containerd asks its registries again as before.
 # A node that may hold objects of local buckets keeps its data directory, disk, keys and user, unless it was drained or
-# waggle_delete_objects is true. A waggle_data_dir outside /var/lib/waggle is never deleted.
+# waggle_delete_objects is true. A waggle_data_dir or waggle_cache_disks outside /var/lib/waggle is never deleted.
 #   ansible-playbook -i inventory.yml uninstall.yml [-e waggle_delete_objects=true]
 - name: Remove waggle
   hosts: waggle

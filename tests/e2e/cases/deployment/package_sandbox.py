@@ -153,3 +153,27 @@ def _(machine):
                "{ umount boot_id; mount --bind /run/next-boot boot_id; } && systemctl daemon-reexec && systemctl start waggled")
     expect_equal(mounted(machine), [], "the mounts after a reboot")
     machine.run("waggle", "rm", "waggle://env")
+
+
+@on_each_suite("with the guide's drop-in, waggled starts without one of its disks, and uses its replacement")
+def _(machine: Machine) -> None:
+    def mount(name: str) -> None:
+        machine.sh(f"mkdir -p /mnt/{name} && mount -t tmpfs -o size=256m,mode=755 disk /mnt/{name} && "
+                   f"install -d -o waggle -g waggle -m 751 /mnt/{name}/waggle")
+
+    def wait_states(*states: str) -> None:
+        wait_for(lambda: tuple(disk["state"] for disk in ask(machine, "status")["cache"]["disks"] if disk["listed"]) == states,
+                 60, f"the disks are {states}", every=0.5)
+
+    mount("a")
+    mount("b")
+    machine.sh("cd /etc/systemd/system && mkdir -p waggled.service.d && "
+               r"printf '[Service]\nReadWritePaths=-/mnt\n' >waggled.service.d/disks.conf && "
+               "echo WAGGLE_CACHE_DISKS=/mnt/a/waggle,/mnt/b/waggle >>/etc/default/waggled && "
+               "systemctl daemon-reload && systemctl restart waggled")
+    wait_states("healthy", "healthy")
+    machine.sh("systemctl stop waggled && umount /mnt/b && systemctl start waggled")
+    wait_states("healthy", "missing")
+    mount("b")
+    wait_states("healthy", "healthy")
+    machine.run("test", "-e", "/mnt/b/waggle/waggle-disk")

@@ -10,6 +10,9 @@ waggle_address: "{{ ansible_host | default(inventory_hostname) }}"
 waggle_join_hosts: "{{ groups['waggle'][:3] }}"
 waggle_zone: ""
 waggle_data_dir: /var/lib/waggle
+# Where content lies, if not in waggle_data_dir: a directory in each disk's mount point, such as
+# [/mnt/nvme0/waggle, /mnt/nvme1/waggle]. Mount the disks first. The list may include waggle_data_dir.
+waggle_cache_disks: []
 # Lets uninstall.yml delete the data of local buckets on nodes that were not drained.
 waggle_delete_objects: false
 # Any key of waggle.yaml(5): { transfer: { max_upload: 1GB }, mirror: { access: challenge } }

@@ -16,6 +16,9 @@
   when: not ansible_check_mode or waggle_installed.rc == 0
   notify: Restart waggled
 
+- name: Prepare the cache's disks
+  ansible.builtin.include_tasks: disks.yml
+
 - name: Write the configuration
   ansible.builtin.template:
     src: waggle.yaml.j2
