@@ -110,8 +110,11 @@ csi:
 cache:
   type: hostPath                 # hostPath | claim | emptyDir; the last two end with their pod
   hostPath: /var/lib/waggle
-  maxBytes: 20%                  # a size, or a share of the file system
-  minFree: 20%
+  # Where content lies, if not in hostPath: a directory in each disk's mount point, such as [/mnt/nvme0/waggle, /mnt/nvme1/waggle].
+  # Identity and pins stay in hostPath. To keep content there too, add its subdirectory `data`.
+  disks: []
+  maxBytes: 20%                  # a size, or a share of the file system; with disks, of their sum
+  minFree: 20%                   # on each disk
   claim: { size: 100Gi, storageClassName: "", accessModes: [ReadWriteOnce] }
 
 # Nodes with a label get settings of their own: a DaemonSet per role. For example, with `kubectl label node N waggle/role=store`:

@@ -5,6 +5,7 @@ buckets stays whole, unless cleanUpObjects is set. */}}
 {{- $v := .root.Values -}}
 {{- $image := include "waggle.image" .root | quote -}}
 {{- $onNode := eq .cache.type "hostPath" -}}
+{{- $disks := list }}{{ range (include "waggle.disks" .cache | fromJson).own }}{{ $disks = append $disks .path }}{{ end -}}
 {{- $csi := include "waggle.csi" .root | fromYaml -}}
 {{- $hasDockerCerts := has "/etc/docker/certs.d" (include "waggle.containerdDirs" .root | fromJson).certs -}}
 {{- if or $onNode $v.containerd.configure $hasDockerCerts -}}
@@ -31,6 +32,17 @@ initContainers:
           if [ -e "$objects/journal" ] || { [ -d "$objects" ] && [ ! -x "$objects" ]; }; then echo "$objects"; fi
         done)
         if [ -z "$undrained" ] || [ "$WAGGLE_DELETE_OBJECTS" = 1 ]; then
+          {{- with $disks }}
+          for disk in {{ join " " . }}; do
+            if [ -e $disk/waggle-disk ]; then
+              find $disk/volumes -type d -exec chmod u+w {} + 2>/dev/null
+              find $disk/ -mindepth 1 -maxdepth 1 -user "$(id -u)" -exec rm -rf {} +
+            fi
+            if [ ! -d $disk ] || [ -e $disk/waggle-disk ]; then
+              echo "kept $disk, if it exists: its disk is missing, failed or read-only. Delete it on the node." >>/report/kept
+            fi
+          done
+          {{- end }}
           if [ -d volumes ]; then find volumes -type d -exec chmod u+w {} +; fi
           exec rm -rf ..?* .[!.]* *
         fi
@@ -45,14 +57,20 @@ initContainers:
     volumeMounts:
       - { name: cache, mountPath: /var/lib/waggle }
       - { name: report, mountPath: /report }
+      {{- with include "waggle.diskMounts" (dict "cache" .cache "writable" true) | trim }}
+      {{- . | nindent 6 }}
+      {{- end }}
   - name: directories
     image: {{ $image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
-    command: [sh, -c, "rmdir /parent/{{ base .cache.hostPath }}/data /parent/{{ base .cache.hostPath }} || true"]
+    command: [sh, -c, "rmdir {{ range $disks }}{{ . }} {{ end }}/parent/{{ base .cache.hostPath }}/data /parent/{{ base .cache.hostPath }} || true"]
     securityContext:
       {{- include "waggle.nodeFiles" .root | nindent 6 }}
     volumeMounts:
       - { name: parent, mountPath: /parent }
+      {{- with include "waggle.diskMounts" (dict "cache" .cache "writable" true) | trim }}
+      {{- . | nindent 6 }}
+      {{- end }}
   {{- end }}
   {{- if $v.containerd.configure }}
   - name: containerd
@@ -109,5 +127,8 @@ volumes:
     hostPath: { path: {{ .cache.hostPath }}, type: DirectoryOrCreate }
   - name: parent
     hostPath: { path: {{ dir .cache.hostPath }}, type: Directory }
+  {{- with include "waggle.diskVolumes" .cache | trim }}
+  {{- . | nindent 2 }}
+  {{- end }}
   {{- end }}
 {{- end -}}

@@ -3,7 +3,7 @@
 {{- mustMergeOverwrite (dict "enabled" false "kubeletDir" "/var/lib/kubelet") (.Values.csi | default dict | deepCopy) | toYaml -}}
 {{- end -}}
 
-{{/* The driver's container. It shares waggled's socket, and sees the cache at the same path. */}}
+{{/* The driver's container. It shares waggled's socket, and sees the cache and its disks at the same paths. */}}
 {{- define "waggle.csiContainer" -}}
 {{- $kubelet := (include "waggle.csi" . | fromYaml).kubeletDir | clean -}}
 - name: csi
@@ -24,6 +24,9 @@
   volumeMounts:
     - { name: run, mountPath: /run/waggle }
     - { name: cache, mountPath: /var/lib/waggle, readOnly: true }
+    {{- with include "waggle.diskMounts" (dict "cache" .Values.cache "writable" false) | trim }}
+    {{- . | nindent 4 }}
+    {{- end }}
     - { name: csi-pods, mountPath: {{ printf "%s/pods" $kubelet | quote }}, mountPropagation: Bidirectional }
     - { name: csi-socket, mountPath: {{ printf "%s/plugins/csi.waggle.dev" $kubelet | quote }} }
     - { name: csi-registry, mountPath: {{ printf "%s/plugins_registry" $kubelet | quote }} }

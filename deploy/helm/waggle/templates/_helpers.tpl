@@ -194,6 +194,7 @@ A role's `preload` is added to the common one, unless it is empty. */}}
 {{- /* A pod that is led to another node's address may be masqueraded as its own node. */ -}}
 {{- $masqueraded := ternary $failover list $v.hostNetwork -}}
 {{- range $key, $value := dict
+  "cache.disks" ((include "waggle.disks" $v.cache | fromJson).listed | join ",")
   "huggingface.allow_members" (has "huggingface" $masqueraded)
   "huggingface.xet_hosts" (include "waggle.xetHosts" .)
   "kubernetes.bypass_file" (include "waggle.bypassFile" .)

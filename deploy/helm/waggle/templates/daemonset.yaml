@@ -11,6 +11,7 @@
 {{- $root := dict "Values" $v "Chart" $.Chart "Release" $.Release "Capabilities" $.Capabilities }}
 {{- $sidecars := include "waggle.sidecars" $root | trim }}
 {{- $cache := $v.cache }}
+{{- $disks := include "waggle.disks" $cache | fromJson }}
 {{- $providers := $v.credentialProviders | default dict }}
 {{- if and $csi.enabled (ne $cache.type "hostPath") }}
 {{- fail "csi.enabled needs cache.type hostPath: the files of running pods must outlast waggle's pod" }}
@@ -103,6 +104,9 @@ spec:
           volumeMounts:
             - { name: cache, mountPath: /var/lib/waggle }
         {{- end }}
+        {{- if $disks.own }}
+        {{- include "waggle.disksContainer" $root | nindent 8 }}
+        {{- end }}
         {{- if $v.containerd.configure }}
         - name: containerd
           image: {{ include "waggle.image" $root | quote }}
@@ -177,6 +181,9 @@ spec:
             - { name: config, mountPath: /etc/waggle/config, readOnly: true }
             - { name: key, mountPath: /etc/waggle/keys, readOnly: true }
             - { name: cache, mountPath: /var/lib/waggle }
+            {{- with include "waggle.diskMounts" (dict "cache" $cache "writable" true) | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
             - { name: run, mountPath: /run/waggle }
             {{- if $v.registryCredentials.existingSecret }}
             - { name: registry, mountPath: /etc/waggle/registry, readOnly: true }
@@ -194,7 +201,9 @@ spec:
             - { name: objects, mountPath: /etc/waggle/objects, readOnly: true }
             {{- end }}
             {{- range $index, $dir := $v.warmDirectories }}
+            {{- if not (has (clean $dir) $disks.mounts) }}
             - { name: warm-{{ $index }}, mountPath: {{ quote $dir }} }
+            {{- end }}
             {{- end }}
             {{- if $v.containerd.contentStore }}
             - { name: containerd-content, mountPath: {{ $v.containerd.contentStore }}, readOnly: true }
@@ -237,6 +246,9 @@ spec:
           {{- else }}
           emptyDir: {}
           {{- end }}
+        {{- with include "waggle.diskVolumes" $cache | trim }}
+        {{- . | nindent 8 }}
+        {{- end }}
         {{- if $v.containerd.configure }}
         - name: containerd-hosts
           hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }

@@ -70,6 +70,7 @@ GOOD = {
         "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
             {"matchExpressions": [{"key": "gpu", "operator": "DoesNotExist"}]}]}}}},
     "Pins": {"pins": {"enabled": True, "quota": "30%", "startupWait": "10m"}, "startupTaint": "example.org/new"},
+    "local disks": {"cache": {"disks": ["/mnt/nvme0/waggle", "/mnt/nvme1/waggle"]}},
     "cache on a claim": {"cache": {"type": "claim", "claim": {"size": "50Gi", "storageClassName": "fast"}}},
     "cache of the pod, nothing written to the node": {
         "cache": {"type": "emptyDir"}, "containerd": {"configure": False, "contentStore": ""}},
