@@ -13,3 +13,6 @@ metrics: { aksAutoDiscovery: true }
 # credentialProviders: { config: /var/lib/kubelet/credential-provider-config.yaml, binDir: /var/lib/kubelet/credential-provider }
 # extraVolumes: [{ name: azure, secret: { secretName: azure-json } }]
 # extraVolumeMounts: [{ name: azure, mountPath: /etc/kubernetes, readOnly: true }]
+#
+# The temporary disk, for a role of the nodes whose VM size has one. For other local disks, mount them first.
+# cache: { disks: [/mnt/waggle] }

@@ -4,3 +4,6 @@
 #   endpoint = ["http://127.0.0.1:30000"]
 containerd: { configure: false, contentStore: "" }
 credentialProviders: { config: "" }   # as a role beside eks.yaml
+# Instance storage, for a role of the nodes that have it. Their bootstrap commands must run `apiclient ephemeral-storage init`
+# and `apiclient ephemeral-storage bind --dirs /mnt/local`:
+# cache: { disks: [/mnt/local/waggle] }

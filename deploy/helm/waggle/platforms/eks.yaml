@@ -7,3 +7,8 @@ credentialProviders:
 # serviceAccount: { annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" } }
 # Cluster Autoscaler knows a startup taint by its prefix:
 # startupTaint: startup-taint.cluster-autoscaler.kubernetes.io/waggle
+#
+# Instance storage, for a role of the nodes that have it. With localStorage.strategy RAID0 in the NodeConfig:
+# cache: { disks: [/mnt/k8s-disks/0/waggle] }
+# With the strategy Mount, the disks are numbered from 1:
+# cache: { disks: [/mnt/k8s-disks/1/waggle, /mnt/k8s-disks/2/waggle] }

@@ -9,3 +9,8 @@ credentialProviders:
 # objects: { buckets: { weights: { provider: gcs, instanceRole: true } } }
 # Cluster Autoscaler knows a startup taint by its prefix:
 # startupTaint: startup-taint.cluster-autoscaler.kubernetes.io/waggle
+#
+# Local SSDs, for a role of the nodes that have them. With --ephemeral-storage-local-ssd, they are one array:
+# cache: { disks: [/mnt/stateful_partition/kube-ephemeral-ssd/waggle] }
+# With --local-ssd-count, each has a file system:
+# cache: { disks: [/mnt/disks/ssd0/waggle, /mnt/disks/ssd1/waggle] }
