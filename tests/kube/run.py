@@ -16,7 +16,7 @@ from harness.runner.cases import CASES, on_host_network  # noqa: E402
 
 def load_cases():
     for module in ("image_cases", "api_cases", "client_cases", "node_cases", "platform_cases", "volume_cases",
-                   "rollout_cases", "pin_cases"):
+                   "rollout_cases", "pin_cases", "disk_cases"):
         importlib.import_module(module)
     return [(name, on_host_network(function)) for name, function in CASES]
 
