@@ -18,7 +18,7 @@ def limited_disk(scratch: Scratch, image: str, size: int, bytes_per_second: int)
     run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,nodiscard", image)
     device = run("losetup", "--find", "--show", "--direct-io=on", image).strip()
     scratch.defer(run, "losetup", "--detach", device)
-    place = scratch.dir("disk")
+    place = scratch.dir("disks", os.path.basename(image))
     run("mount", device, place)
     scratch.defer(run, "umount", "--lazy", place)
     number = f"{os.major(os.stat(device).st_rdev)}:{os.minor(os.stat(device).st_rdev)}"
@@ -30,8 +30,9 @@ def limited_disk(scratch: Scratch, image: str, size: int, bytes_per_second: int)
         group = os.path.join(os.path.dirname(throttle), "cgroup.procs")
     else:
         directory = f"/sys/fs/cgroup/waggle-disk-{os.getpid()}"
-        os.mkdir(directory)
-        scratch.defer(os.rmdir, directory)
+        if not os.path.exists(directory):  # a process is in one group, so several disks share it
+            os.mkdir(directory)
+            scratch.defer(os.rmdir, directory)
         _write(f"{directory}/io.max", f"{number} wbps={bytes_per_second}")
         group = f"{directory}/cgroup.procs"
     scratch.prefix = [*scratch.prefix, "sh", "-c", f'echo $$ >{group} && exec "$@"', "sh"]
