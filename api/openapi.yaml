@@ -764,6 +764,20 @@ components:
             max_bytes: { type: integer }
             disk_free_bytes: { type: integer }
             disk_state: { type: string, enum: [healthy, full, read-only, hung, failed], description: "unless it is healthy, the node caches nothing new" }
+            disks:
+              type: array
+              description: the entries of cache.disks or else the data directory, and unlisted ones that may have content
+              items:
+                type: object
+                required: [path, state, listed, blobs, bytes, free_bytes, total_bytes]
+                properties:
+                  path: { type: string }
+                  state: { type: string, enum: [healthy, full, read-only, hung, failed, missing] }
+                  listed: { type: boolean }
+                  blobs: { type: integer }
+                  bytes: { type: integer, description: its part of disk_bytes }
+                  free_bytes: { type: integer }
+                  total_bytes: { type: integer }
         swarms: { type: integer }
         sessions: { type: integer }
         tainted:
@@ -1044,6 +1058,7 @@ components:
         with: { type: array, description: further repositories, items: { type: object, properties: { name: { type: string }, version: { type: string } } } }
         user: { type: integer, description: the ordinary user who made it }
         damaged_files: { type: integer, description: that wait for a good copy }
+        outdated: { type: boolean, description: "present if its files have changed on the disks, and it must be mounted again" }
         volume: { type: string, description: on the unix socket only }
         site: { type: string, description: "the parameter with which a repeated mount gets this volume; on the unix socket only" }
         unwatched: { type: boolean, description: "present in the list for the caller's own links that waggled cannot see; the caller releases those that were deleted" }

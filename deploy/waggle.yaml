@@ -123,9 +123,10 @@ ops:
   user_socket: ""               # for every local user, such as /run/waggle/user.sock; "" = none
 
 cache:
-  max_bytes: 20%                # cache quota: a size, or a share of the file system
+  disks: []                     # directories for content, one on each disk; none: node.data_dir
+  max_bytes: 20%                # cache quota: a size, or a share of the file systems
   max_user_bytes: 25%           # what one user's mounts and publications may hold: a size, or a share of the quota
-  min_free: 20%                 # space to leave free on the file system, even if other programs fill it
+  min_free: 20%                 # space to leave free on each disk, even if other programs fill it
   # Serve containerd's blobs to the cluster, and drop waggle's copy of them after `own_copy`; content_store "" = off.
   containerd: { content_store: /var/lib/containerd/io.containerd.content.v1.content, own_copy: 10m }
   scrub: 7d                     # period in which every blob is reread and verified; 0 = never

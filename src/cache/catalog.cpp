@@ -1,4 +1,4 @@
-// Bookkeeping of copies; every change goes through insert, use and erase so that the sums stay
+// Bookkeeping of copies; every change goes through unlist and list so that the sums stay
 // right.
 #include "cache/catalog.hpp"
 
@@ -39,43 +39,49 @@ std::uint64_t Catalog::overhead_of(std::uint64_t size) const {
   return in_blocks(size) - size + in_blocks(sidecar_bytes + midstate_bytes * chunks);
 }
 
+std::uint64_t Catalog::kept_bytes() const {
+  std::uint64_t bytes = 0;
+  for (std::size_t disk = 0; disk < uses_.size(); ++disk)
+    bytes += is_fixed_[disk] ? uses_[disk].bytes : uses_[disk].pinned_bytes;
+  return bytes;
+}
+
+void Catalog::count(const CopyKey& key, const CopyEntry& entry, bool adds) {
+  const auto change = [adds](auto& sum, std::uint64_t part) {
+    sum = adds ? sum + part : sum - part;
+  };
+  const std::uint64_t space = entry.bytes + overhead_of(entry.size);
+  DiskUse& use = uses_.at(entry.disk);
+  change(bytes_, entry.bytes);
+  change(use.bytes, space);
+  change(use.reserved, entry.reserved);
+  if (entry.pinned) change(use.pinned_bytes, space);
+  if (!entry.pinned && entry.kind != CopyKind::ordinary) change(segment_bytes_, entry.size);
+  if (!key.origin) change(use.blobs, 1);
+  if (!key.origin || entry.users == 0) return;
+  change(use.downloads, 1);
+  change(arriving_bytes_, entry.size);
+}
+
 void Catalog::unlist(Copies::const_iterator copy) {
   const auto& [key, entry] = *copy;
-  if (entry.pinned) {
-    pinned_disk_bytes_ -= entry.size + overhead_of(entry.size);
-  } else {
-    by_use_.erase({eviction_rank(entry), entry.last_use, key});
-    if (entry.kind != CopyKind::ordinary) segment_bytes_ -= entry.size;
-  }
+  count(key, entry, false);
+  if (!entry.pinned) by_use_.erase({eviction_rank(entry), entry.last_use, key});
 }
 
 void Catalog::list(Copies::const_iterator copy) {
   const auto& [key, entry] = *copy;
-  if (entry.pinned) {
-    pinned_disk_bytes_ += entry.size + overhead_of(entry.size);
-  } else {
-    by_use_.insert({eviction_rank(entry), entry.last_use, key, &entry});
-    if (entry.kind != CopyKind::ordinary) segment_bytes_ += entry.size;
-  }
+  count(key, entry, true);
+  if (!entry.pinned) by_use_.insert({eviction_rank(entry), entry.last_use, key, &entry});
 }
 
 void Catalog::insert(CopyKey key, CopyEntry entry) {
   erase(key);
-  bytes_ += entry.bytes;
-  reserved_ += entry.reserved;
-  if (key.origin && entry.users > 0) arriving_bytes_ += entry.size;
-  if (!key.origin) ++blob_count_;
-  overhead_ += overhead_of(entry.size);
   list(copies_.emplace(std::move(key), std::move(entry)).first);
 }
 
 bool Catalog::erase(Copies::iterator copy) {
   if (copy == copies_.end()) return false;
-  bytes_ -= copy->second.bytes;
-  reserved_ -= copy->second.reserved;
-  if (copy->first.origin && copy->second.users > 0) arriving_bytes_ -= copy->second.size;
-  if (!copy->first.origin) --blob_count_;
-  overhead_ -= overhead_of(copy->second.size);
   unlist(copy);
   copies_.erase(copy);
   return true;
@@ -89,8 +95,10 @@ void Catalog::use(Copies::iterator copy, TimePoint now) {
   list(copy);
 }
 
-void Catalog::add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned) {
+void Catalog::add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned,
+                       DiskId disk) {
   CopyEntry entry;
+  entry.disk = disk;
   entry.size = entry.bytes = size;
   entry.last_use = last_use;
   entry.pinned = pinned;
@@ -98,42 +106,43 @@ void Catalog::add_blob(const Digest& digest, std::uint64_t size, TimePoint last_
 }
 
 void Catalog::add_partial(const Digest& digest, const std::string& origin, std::uint64_t size,
-                          Bitfield held, TimePoint last_use) {
+                          Bitfield held, TimePoint last_use, DiskId disk) {
   const BlobLayout layout(size);
   WAGGLE_ASSERT(held.size() == layout.chunk_count());
   CopyEntry entry;
   entry.size = size;
   entry.bytes = bytes_of(held, layout);
   entry.held = std::move(held);
+  entry.disk = disk;
   entry.last_use = last_use;
   insert({digest, origin}, std::move(entry));
 }
 
 Result<void> Catalog::begin(TimePoint now, const Digest& digest, const std::string& origin,
-                            std::uint64_t size) {
+                            std::uint64_t size, DiskId disk) {
   if (size > limits::blob_bytes_max) return CacheError::invalid;
   auto copy = copies_.find({digest, origin});
   if (copy != copies_.end() && copy->second.users > 0) return CacheError::busy;
-  if (copy != copies_.end() && copy->second.size != size) {
+  if (copy != copies_.end() && (copy->second.size != size || copy->second.disk != disk)) {
     erase(copy);
     copy = copies_.end();
   }
   const std::uint64_t held_bytes = copy == copies_.end() ? 0 : copy->second.bytes;
   const std::uint64_t missing = size - held_bytes;
   const std::uint64_t promised =
-      disk_bytes() + reserved_ + (copy == copies_.end() ? overhead_of(size) : 0);
+      disk_bytes() + reserved() + (copy == copies_.end() ? overhead_of(size) : 0);
   if (promised > quota_bytes_ || missing > quota_bytes_ - promised) {
     return CacheError::limit_exceeded;
   }
   if (copy == copies_.end()) {
-    add_partial(digest, origin, size, Bitfield(BlobLayout(size).chunk_count()), now);
+    add_partial(digest, origin, size, Bitfield(BlobLayout(size).chunk_count()), now, disk);
     copy = copies_.find({digest, origin});
   }
+  unlist(copy);
   copy->second.reserved = missing;
   copy->second.users = 1;
-  reserved_ += missing;
-  arriving_bytes_ += size;
-  use(copy, now);
+  copy->second.last_use = std::max(copy->second.last_use, now);
+  list(copy);
   return {};
 }
 
@@ -149,30 +158,32 @@ void Catalog::chunk_stored(TimePoint now, const Digest& digest, const std::strin
   CopyEntry& entry = copy->second;
   if (!entry.held.set(to_value(chunk))) return;
   const std::uint64_t size = BlobLayout(entry.size).chunk_size(chunk);
+  unlist(copy);
   entry.bytes += size;
   entry.reserved -= size;
-  bytes_ += size;
-  reserved_ -= size;
-  use(copy, now);
+  entry.last_use = std::max(entry.last_use, now);
+  list(copy);
 }
 
 void Catalog::end(TimePoint now, const Digest& digest, const std::string& origin) {
   const auto copy = copies_.find({digest, origin});
   if (copy == copies_.end() || copy->second.users == 0) return;
-  reserved_ -= std::exchange(copy->second.reserved, 0);
-  arriving_bytes_ -= copy->second.size;
+  unlist(copy);
+  copy->second.reserved = 0;
   copy->second.users = 0;
-  use(copy, now);
+  copy->second.last_use = std::max(copy->second.last_use, now);
+  list(copy);
 }
 
 void Catalog::commit_as(TimePoint now, const CopyKey& partial, const Digest& digest, bool pinned) {
   const auto copy = find_begun(partial.digest, partial.origin.value());
   WAGGLE_ASSERT(copy->second.held.all());
   const std::uint64_t size = copy->second.size;
+  const DiskId disk = copy->second.disk;
   erase(copy);
   // Another origin's swarm may have completed the same blob while this one ran: its readers go on.
   const auto there = copies_.find({digest, std::nullopt});
-  if (there == copies_.end()) return add_blob(digest, size, now, pinned);
+  if (there == copies_.end()) return add_blob(digest, size, now, pinned, disk);
   if (pinned) set_pinned(digest, true);
   use(there, now);
 }
@@ -222,6 +233,10 @@ bool Catalog::set_kind(const Digest& digest, CopyKind kind) {
   return set_field(digest, &CopyEntry::kind, kind);
 }
 
+bool Catalog::set_disk(const Digest& digest, DiskId disk) {
+  return set_field(digest, &CopyEntry::disk, disk);
+}
+
 const CopyEntry* Catalog::find_blob(const Digest& digest) const {
   const auto copy = copies_.find({digest, std::nullopt});
   return copy == copies_.end() ? nullptr : &copy->second;
@@ -247,19 +262,19 @@ const CopyEntry* Catalog::find_partial(const Digest& digest, const std::string& 
 
 void Catalog::check_invariants() const {
   std::uint64_t bytes = 0;
-  std::uint64_t reserved = 0;
   std::uint64_t arriving = 0;
-  std::size_t blobs = 0;
   std::size_t listed = 0;
-  std::uint64_t overhead = 0;
+  std::vector<DiskUse> uses(uses_.size());
   for (const auto& [key, entry] : copies_) {
     bytes += entry.bytes;
-    reserved += entry.reserved;
-    overhead += overhead_of(entry.size);
+    DiskUse& use = uses.at(entry.disk);
+    use.reserved += entry.reserved;
+    use.bytes += entry.bytes + overhead_of(entry.size);
+    use.pinned_bytes += entry.pinned ? entry.size + overhead_of(entry.size) : 0;
     listed += entry.pinned ? 0 : 1;
     WAGGLE_ASSERT(entry.pinned != by_use_.contains({eviction_rank(entry), entry.last_use, key}));
     if (!key.origin) {
-      ++blobs;
+      ++use.blobs;
       WAGGLE_ASSERT(entry.bytes == entry.size && entry.reserved == 0);
       continue;
     }
@@ -267,10 +282,11 @@ void Catalog::check_invariants() const {
     WAGGLE_ASSERT(entry.held.size() == layout.chunk_count());
     WAGGLE_ASSERT(entry.bytes == bytes_of(entry.held, layout));
     arriving += entry.users > 0 ? entry.size : 0;
+    use.downloads += entry.users > 0 ? 1 : 0;
     WAGGLE_ASSERT(entry.reserved == (entry.users > 0 ? entry.size - entry.bytes : 0));
   }
-  WAGGLE_ASSERT(bytes == bytes_ && reserved == reserved_ && blobs == blob_count_);
-  WAGGLE_ASSERT(by_use_.size() == listed && overhead == overhead_ && arriving == arriving_bytes_);
+  WAGGLE_ASSERT(bytes == bytes_ && uses == uses_);
+  WAGGLE_ASSERT(by_use_.size() == listed && arriving == arriving_bytes_);
 }
 
 }  // namespace waggle::cache

@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "cache/disk_id.hpp"
 #include "cache/error.hpp"
 
 #include <compare>
@@ -18,6 +19,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <vector>
 
 namespace waggle::cache {
 
@@ -50,6 +52,17 @@ struct CopyEntry {
   /// Another store on this machine has it too, or it was a replica: first to go.
   bool redundant = false;
   CopyKind kind = CopyKind::ordinary;  ///< complete blobs only
+  DiskId disk = home_disk;
+};
+
+/// What the copies take of one disk.
+struct DiskUse {
+  std::uint64_t bytes = 0;  ///< with their overhead
+  std::uint64_t pinned_bytes = 0;
+  std::uint64_t reserved = 0;
+  std::size_t blobs = 0;
+  std::size_t downloads = 0;
+  bool operator==(const DiskUse&) const = default;
 };
 
 /// Invariant: disk_bytes() + reserved() is what the disk will hold when every download under way is
@@ -61,8 +74,12 @@ class Catalog {
 
   /// @param quota_bytes  of everything in the store; downloads that would pass it are refused
   /// @param block_bytes  the unit in which files take space; 0: only their content counts
-  explicit Catalog(std::uint64_t quota_bytes, std::uint64_t block_bytes = 0)
-      : quota_bytes_(quota_bytes), block_bytes_(block_bytes) {}
+  explicit Catalog(std::uint64_t quota_bytes, std::uint64_t block_bytes = 0,
+                   std::size_t disk_count = 1)
+      : quota_bytes_(quota_bytes),
+        block_bytes_(block_bytes),
+        uses_(disk_count),
+        is_fixed_(disk_count) {}
   Catalog(Catalog&&) = default;  // no copies: by_use() points into copies()
 
   [[nodiscard]] std::uint64_t quota_bytes() const { return quota_bytes_; }
@@ -74,29 +91,36 @@ class Catalog {
   /// sidecar.
   [[nodiscard]] std::uint64_t overhead_of(std::uint64_t size) const;
   /// bytes() with the overhead of all copies. This is what the quota limits.
-  [[nodiscard]] std::uint64_t disk_bytes() const { return bytes_ + overhead_; }
+  [[nodiscard]] std::uint64_t disk_bytes() const { return sum_of(&DiskUse::bytes); }
   /// The part of disk_bytes() that pinned blobs take.
-  [[nodiscard]] std::uint64_t pinned_disk_bytes() const { return pinned_disk_bytes_; }
+  [[nodiscard]] std::uint64_t pinned_disk_bytes() const { return sum_of(&DiskUse::pinned_bytes); }
+  /// The part of disk_bytes() that no eviction frees: pinned blobs, and all on fixed disks.
+  [[nodiscard]] std::uint64_t kept_bytes() const;
+  [[nodiscard]] const DiskUse& use_of(DiskId disk) const { return uses_.at(disk); }
+  /// The files of a fixed disk cannot be deleted at present.
+  void set_fixed(DiskId disk, bool is_fixed) { is_fixed_.at(disk) = is_fixed; }
+  [[nodiscard]] bool is_fixed(DiskId disk) const { return is_fixed_[disk]; }
   /// The content of the blobs that are neither ordinary nor pinned.
   [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   /// Bytes promised to downloads and not written yet.
-  [[nodiscard]] std::uint64_t reserved() const { return reserved_; }
+  [[nodiscard]] std::uint64_t reserved() const { return sum_of(&DiskUse::reserved); }
   /// The whole sizes of the running downloads.
   [[nodiscard]] std::uint64_t arriving_bytes() const { return arriving_bytes_; }
 
   /// A complete blob that was found at start. Counts even beyond the quota: it is there.
-  void add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned = false);
+  void add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned = false,
+                DiskId disk = home_disk);
   /// A partial that was found at start; holds no reservation until begin().
   /// @pre held.size() is the chunk count of `size`
   void add_partial(const Digest& digest, const std::string& origin, std::uint64_t size,
-                   Bitfield held, TimePoint last_use);
+                   Bitfield held, TimePoint last_use, DiskId disk = home_disk);
 
   /// Starts or resumes a download: reserves what is missing and retains the partial. A partial of
-  /// another size is forgotten first. Errors: limit_exceeded when the quota has no room (make room,
-  /// or stream without storing); busy (already begun); invalid (size over
+  /// another size or disk is forgotten first. Errors: limit_exceeded when the quota has no room
+  /// (make room, or stream without storing); busy (already begun); invalid (size over
   /// limits::blob_bytes_max).
   Result<void> begin(TimePoint now, const Digest& digest, const std::string& origin,
-                     std::uint64_t size);
+                     std::uint64_t size, DiskId disk = home_disk);
   /// The chunk is stored: its bytes move from reserved to held. A chunk already held changes
   /// nothing.
   /// @pre the partial is begun and has that chunk
@@ -125,6 +149,7 @@ class Catalog {
   bool set_pinned(const Digest& digest, bool pinned);
   bool set_redundant(const Digest& digest, bool redundant);
   bool set_kind(const Digest& digest, CopyKind kind);
+  bool set_disk(const Digest& digest, DiskId disk);
 
   // Memory reads; pointers live until the next call that changes the catalog.
   [[nodiscard]] const CopyEntry* find_blob(const Digest& digest) const;
@@ -136,7 +161,7 @@ class Catalog {
   [[nodiscard]] const Copies& copies() const { return copies_; }
   /// The complete copy of the blob, if any, then its partials.
   [[nodiscard]] std::ranges::subrange<Copies::const_iterator> copies_of(const Digest& digest) const;
-  [[nodiscard]] std::size_t blob_count() const { return blob_count_; }
+  [[nodiscard]] std::size_t blob_count() const { return sum_of(&DiskUse::blobs); }
 
   /// Copies of a lower rank are evicted first.
   enum class Rank : std::uint8_t {
@@ -167,19 +192,26 @@ class Catalog {
   bool erase(Copies::iterator copy);
   template <class Value>
   bool set_field(const Digest& digest, Value CopyEntry::*field, Value value);
-  /// Every change of a copy's `last_use`, `pinned`, `redundant` or `kind` lies between these two.
+  template <class Count>
+  [[nodiscard]] Count sum_of(Count DiskUse::*field) const {
+    Count sum = 0;
+    for (const DiskUse& use : uses_) sum += use.*field;
+    return sum;
+  }
+  /// Adds the copy to the sums, or takes it off.
+  void count(const CopyKey& key, const CopyEntry& entry, bool adds);
+  /// Every change of a copy lies between these two, but for the `users` of a complete blob.
   void unlist(Copies::const_iterator copy);
   void list(Copies::const_iterator copy);
 
   std::uint64_t quota_bytes_;
   std::uint64_t block_bytes_;
   std::uint64_t bytes_ = 0;
-  std::uint64_t overhead_ = 0;
-  std::uint64_t pinned_disk_bytes_ = 0;
+
   std::uint64_t arriving_bytes_ = 0;
   std::uint64_t segment_bytes_ = 0;
-  std::uint64_t reserved_ = 0;
-  std::size_t blob_count_ = 0;
+  std::vector<DiskUse> uses_;
+  std::vector<bool> is_fixed_;
   Copies copies_;
   std::set<UseKey> by_use_;
 };

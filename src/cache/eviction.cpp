@@ -14,7 +14,7 @@ std::vector<Victim> surplus_partials(const Catalog& catalog, const CopyKey* spar
     if (partials - victims.size() <= Eviction::partials_kept) break;
     const CopyEntry& entry = *use.entry;
     const bool is_spared = spare != nullptr && use.copy == *spare;
-    if (use.copy.origin && entry.users == 0 && !is_spared)
+    if (use.copy.origin && entry.users == 0 && !is_spared && !catalog.is_fixed(entry.disk))
       victims.push_back({.copy = use.copy, .bytes = entry.bytes, .keeper = false});
   }
   return victims;
@@ -22,29 +22,34 @@ std::vector<Victim> surplus_partials(const Catalog& catalog, const CopyKey* spar
 
 }  // namespace
 
-std::uint64_t Eviction::shortage(const Catalog& catalog, std::uint64_t bytes,
-                                 std::uint64_t disk_free_bytes) const {
+Eviction::Shortage Eviction::shortage(const Catalog& catalog, std::uint64_t bytes,
+                                      std::uint64_t disk_free_bytes) const {
   // Sums of a few sizes below 2^50: no overflow, except from a configured limit, which is clamped.
-  const std::uint64_t unwritten = catalog.reserved() + bytes;
-  const std::uint64_t promised = catalog.disk_bytes() + unwritten;
+  const std::uint64_t unwritten = catalog.use_of(config_.disk).reserved + bytes;
+  const std::uint64_t promised = catalog.disk_bytes() + catalog.reserved() + bytes;
   const std::uint64_t over_quota =
       promised > catalog.quota_bytes() ? promised - catalog.quota_bytes() : 0;
   const std::uint64_t wanted_free =
       unwritten + std::min(config_.min_free_bytes, UINT64_MAX - unwritten);
   const std::uint64_t under_free =
       wanted_free > disk_free_bytes ? wanted_free - disk_free_bytes : 0;
-  return std::max(over_quota, under_free);
+  return {over_quota, under_free};
 }
 
-RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
-                              const KeeperTest& is_keeper, const CopyKey* spare,
-                              const Newcomer& newcomer) const {
+RoomDecision Eviction::choose(const Catalog& catalog, Shortage needed, const KeeperTest& is_keeper,
+                              const CopyKey* spare, const Newcomer& newcomer) const {
   RoomDecision decision;
-  std::uint64_t freed = 0;
+  const auto is_enough = [&] { return needed.of_quota == 0 && needed.of_disk == 0; };
+  const auto helps = [&](const CopyEntry& entry) {
+    return !catalog.is_fixed(entry.disk) &&
+           (needed.of_quota > 0 || (needed.of_disk > 0 && entry.disk == config_.disk));
+  };
   const auto take = [&](const CopyKey& key, const CopyEntry& entry, bool keeper) {
     // A partial without a chunk frees nothing, but its files go with the others of its age.
     decision.victims.push_back({.copy = key, .bytes = entry.bytes, .keeper = keeper});
-    freed += entry.bytes + catalog.overhead_of(entry.size);
+    const std::uint64_t freed = entry.bytes + catalog.overhead_of(entry.size);
+    needed.of_quota -= std::min(needed.of_quota, freed);
+    if (entry.disk == config_.disk) needed.of_disk -= std::min(needed.of_disk, freed);
   };
   // On a full disk the cache is as large as it can get, whatever its quota is.
   const std::uint64_t room = catalog.disk_bytes() - catalog.pinned_disk_bytes();
@@ -55,9 +60,9 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   std::vector<const Catalog::UseKey*> keepers;
   std::vector<const Catalog::UseKey*> descriptions;
   for (const auto& use : catalog.by_use()) {
-    if (freed >= needed) break;
+    if (is_enough()) break;
     const CopyEntry& entry = *use.entry;
-    if (entry.users > 0 || (spare != nullptr && use.copy == *spare)) continue;
+    if (entry.users > 0 || !helps(entry) || (spare != nullptr && use.copy == *spare)) continue;
     if (entry.kind == CopyKind::pinned_descriptions) {
       if (newcomer.kind == CopyKind::ordinary) descriptions.push_back(&use);
       continue;
@@ -77,23 +82,23 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
     }
   }
   for (const Catalog::UseKey* use : keepers) {
-    if (freed >= needed) break;
-    take(use->copy, *use->entry, true);
+    if (helps(*use->entry)) take(use->copy, *use->entry, true);
   }
   for (const Catalog::UseKey* use : descriptions) {
-    if (freed >= needed) break;
-    take(use->copy, *use->entry, false);
+    if (helps(*use->entry)) take(use->copy, *use->entry, false);
   }
-  decision.possible = freed >= needed;
+  decision.possible = is_enough();
   return decision;
 }
 
 RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
                                  std::uint64_t disk_free_bytes, const KeeperTest& is_keeper,
                                  const CopyKey* spare, const Newcomer& newcomer) const {
-  const std::uint64_t needed =
-      shortage(catalog, bytes + catalog.overhead_of(bytes), disk_free_bytes);
-  if (needed > catalog.disk_bytes() - catalog.pinned_disk_bytes()) return {};
+  const Shortage needed = shortage(catalog, bytes + catalog.overhead_of(bytes), disk_free_bytes);
+  const DiskUse& use = catalog.use_of(config_.disk);
+  if (needed.of_quota > catalog.disk_bytes() - catalog.kept_bytes() ||
+      needed.of_disk > use.bytes - use.pinned_bytes)
+    return {};
   RoomDecision decision = choose(catalog, needed, is_keeper, spare, newcomer);
   if (!decision.possible) decision.victims.clear();
   if (decision.possible && decision.victims.empty())
@@ -103,7 +108,14 @@ RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
 
 RoomDecision Eviction::relieve(const Catalog& catalog, std::uint64_t disk_free_bytes,
                                const KeeperTest& is_keeper) const {
-  return choose(catalog, shortage(catalog, 0, disk_free_bytes), is_keeper, nullptr, {});
+  Shortage needed = shortage(catalog, 0, disk_free_bytes);
+  // Else each upkeep would pass all copies of the other disks in vain.
+  const DiskUse& use = catalog.use_of(config_.disk);
+  const bool is_possible = needed.of_disk <= use.bytes - use.pinned_bytes;
+  if (use.bytes == use.pinned_bytes) needed.of_disk = 0;
+  RoomDecision decision = choose(catalog, needed, is_keeper, nullptr, {});
+  decision.possible = decision.possible && is_possible;
+  return decision;
 }
 
 }  // namespace waggle::cache

@@ -14,7 +14,8 @@ namespace waggle::cache {
 
 struct EvictionConfig {
   std::uint64_t min_free_bytes =
-      0;  ///< the file system keeps at least this much free, whoever filled it
+      0;                    ///< the file system keeps at least this much free, whoever filled it
+  DiskId disk = home_disk;  ///< whose free space the calls get; the quota is that of all disks
 };
 
 struct Victim {
@@ -46,7 +47,8 @@ struct Newcomer {
 ///
 /// Order: redundant blobs (another store here has them) and unread uploads, duplicates, then blobs
 /// and idle partials by age, keepers, and last the descriptions of pinned objects. Never: copies in
-/// use (readers, active swarms) and pinned blobs. Ties go by key. Deterministic.
+/// use (readers, active swarms), pinned blobs and those on fixed disks. Ties go by key.
+/// Deterministic.
 class Eviction {
  public:
   /// make_room() drops abandoned downloads beyond this count, so that they never fill the store's
@@ -74,11 +76,15 @@ class Eviction {
                                      const KeeperTest& is_keeper) const;
 
  private:
-  [[nodiscard]] RoomDecision choose(const Catalog& catalog, std::uint64_t needed,
+  struct Shortage {
+    std::uint64_t of_quota = 0;
+    std::uint64_t of_disk = 0;
+  };
+  [[nodiscard]] RoomDecision choose(const Catalog& catalog, Shortage needed,
                                     const KeeperTest& is_keeper, const CopyKey* spare,
                                     const Newcomer& newcomer) const;
-  [[nodiscard]] std::uint64_t shortage(const Catalog& catalog, std::uint64_t bytes,
-                                       std::uint64_t disk_free_bytes) const;
+  [[nodiscard]] Shortage shortage(const Catalog& catalog, std::uint64_t bytes,
+                                  std::uint64_t disk_free_bytes) const;
   EvictionConfig config_;
 };
 

@@ -21,6 +21,8 @@ class StorePaths {
 
   [[nodiscard]] const std::string& root() const { return root_; }
   [[nodiscard]] std::string lock() const { return root_ + "/store.lock"; }
+  /// Only an entry of cache.disks other than the data directory has it.
+  [[nodiscard]] std::string marker() const { return root_ + "/waggle-disk"; }
   [[nodiscard]] std::string blobs() const { return root_ + "/blobs"; }
   [[nodiscard]] std::string partials() const { return root_ + "/partial"; }
   [[nodiscard]] std::string sidecars() const { return root_ + "/midstates"; }

@@ -114,6 +114,15 @@ void print_status(const nlohmann::ordered_json& status) {
                                    format_bytes(number(status.at("quota").at("max_bytes"))))});
   if (const std::string disk = cache.value("disk_state", "healthy"); disk != "healthy")
     rows.push_back({"disk", disk + "; nothing new is cached, see `waggle doctor`"});
+  for (const auto& disk : cache.value("disks", nlohmann::ordered_json::array())) {
+    if (cache.at("disks").size() == 1 && disk.value("path", "") == status.value("data_dir", ""))
+      break;
+    rows.push_back({"disk", fmt::format("{}: {}{}, {} cached, {} free", disk.value("path", ""),
+                                        disk.value("state", ""),
+                                        disk.value("listed", true) ? "" : ", not in cache.disks",
+                                        format_bytes(number(disk.at("bytes"))),
+                                        format_bytes(number(disk.at("free_bytes"))))});
+  }
   if (const std::string pause = pause_text(status); !pause.empty())
     rows.push_back({"paused", pause});
   if (status.contains("bytes")) {

@@ -150,6 +150,7 @@ class KeyBinder {
     add("ops.socket", path(config.ops.socket, typed_));
     add("ops.user_socket", path(config.ops.user_socket, typed_));
 
+    add("cache.disks", paths(config.cache.disks, typed_));
     add("cache.max_bytes", size_or_percent(config.cache.max_bytes));
     add("cache.max_user_bytes", size_or_percent(config.cache.max_user_bytes));
     add("cache.min_free", size_or_percent(config.cache.min_free));

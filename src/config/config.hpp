@@ -159,6 +159,7 @@ struct Config {
     std::string user_socket;
   } ops;
   struct Cache {
+    std::vector<std::string> disks;  ///< empty: node.data_dir
     SizeOrPercent max_bytes{.bytes = 0, .percent = 20, .is_percent = true};
     SizeOrPercent max_user_bytes{.bytes = 0, .percent = 25, .is_percent = true};  ///< of the quota
     SizeOrPercent min_free{.bytes = 0, .percent = 20, .is_percent = true};

@@ -2,6 +2,7 @@
 #include "config/validation.hpp"
 
 #include "base/text.hpp"
+#include "config/disk_entries.hpp"
 #include "config/log_modules.hpp"
 
 #include <algorithm>
@@ -137,6 +138,10 @@ void validate_cache(ConfigResult& result) {
     cache.scrub = Config::Cache().scrub;
     result.warn("cache.scrub", "a period below 1s would keep the node busy; using the default, 7d");
   }
+  for (std::string& disk : cache.disks) disk = disk.starts_with('/') ? normal_path(disk) : disk;
+  const std::string problem =
+      disk_entries_problem(cache.disks, cache.disks, normal_path(result.config.node.data_dir));
+  if (!problem.empty()) result.fail("cache.disks", problem);
   const SizeOrPercent& quota = cache.max_bytes;
   if (quota.is_percent ? quota.percent == 0 : quota.bytes < quota_usual_min) {
     result.warn("cache.max_bytes",

@@ -10,6 +10,7 @@
 #include "cli/http_client_driver.hpp"
 #include "http/url.hpp"
 #include "trees/mount_point_driver.hpp"
+#include "trees/tree_layers_driver.hpp"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -200,7 +201,27 @@ void Publisher::report_unpublished(const std::string& directory) {
   if (reply.outcome.kind != Kind::done) unreported_.insert(directory);
 }
 
+// A container that runs keeps its mount, but its next start gets the new one.
+void Publisher::refresh_overlays() {
+  const std::string table = mirror::own_mount_table();
+  if (!table.contains(" - overlay waggle:")) return;
+  const Reply listed = call(api_, "GET", "/api/v1/mounts");
+  if (listed.outcome.kind != Kind::done) return;
+  for (const Json& mount : listed.body.value("mounts", Json::array())) {
+    const std::string directory = text_in(mount, "directory");
+    const std::string tree = text_in(mount, "path");
+    const auto layers = mirror::TreeLayers::read(tree);
+    if (!layers || !layers->is_outdated_in(table, tree)) continue;
+    static_cast<void>(alone(directory, [&] {
+      if (const auto point = MountPoint::open(directory, MountPoint::Parents::existing))
+        static_cast<void>(point->refresh(tree));
+      return Outcome();
+    }));
+  }
+}
+
 void Publisher::catch_up() {
+  refresh_overlays();
   std::set<std::string> directories;
   if (!has_listed_) {
     const Reply listed = call(api_, "GET", "/api/v1/mounts");

@@ -50,6 +50,8 @@ class Publisher {
   void catch_up();
 
  private:
+  /// Mounts the volumes again whose files have moved to other disks.
+  void refresh_overlays();
   /// Runs `work` unless another call has the directory.
   [[nodiscard]] Outcome alone(const std::string& directory, const std::function<Outcome()>& work);
   [[nodiscard]] std::chrono::seconds next_wait(const std::string& directory);

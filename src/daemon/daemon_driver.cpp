@@ -127,6 +127,7 @@ Daemon::~Daemon() {
 
 void Daemon::open_core(std::chrono::steady_clock::time_point started, const ClusterSetup& cluster) {
   DistributorConfig config = core_config(config_.config, store_->total_bytes());
+  config.inventory.disks = store_->disk_configs();
   config.gossip.keys = cluster.keys;
   config.gossip.advertise = cluster.addresses.current().advertised;
   if (!cluster.gossip_groups.empty()) config.gossip.multicast_group = cluster.gossip_groups.front();
@@ -250,11 +251,10 @@ int Daemon::run() {
   lifecycle_->start();
   listeners_->start(executor, [this] { return core_->is_ready(); });
   spawn(executor, listeners_->follow_addresses(&config_, [this] { return core_->is_draining(); }));
-  const ContainerdWatch containerd(executor, config, *core_, store_->files(), *content_);
+  const ContainerdWatch containerd(executor, config, *core_, *content_);
   content_jobs_->restore_pause();
   jobs_->start(config.cache.scrub);
   declared_pins_->start();
-  store_->watch().start([this](const DiskStatus& status) { content_->disk_changed(status); });
   core_->pump();
   logger(LogModule::node)
       .info("waggled {} is up: node {} ({}), cluster {}", build_version(), config.node.name,

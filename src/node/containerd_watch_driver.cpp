@@ -24,8 +24,8 @@ constexpr std::size_t listed_ahead_holders_max = 3;
 }  // namespace
 
 ContainerdWatch::ContainerdWatch(const boost::asio::any_io_executor& executor, const Config& config,
-                                 CoreLoop& core, cache::StoreDriver& store, ContentPath& content)
-    : core_(core), store_(store), content_(content) {
+                                 CoreLoop& core, ContentPath& content)
+    : core_(core), content_(content) {
   if (!config.cache.containerd_content_store.empty()) watch_content_store(executor, config);
   if (!config.cache.containerd_images.empty())
     logger(LogModule::cache).warn("cache.containerd.images is ignored; remove the key");
@@ -56,7 +56,7 @@ void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& ex
 void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
   found_[digest] = size;
   content_.payload().read_disk<std::optional<std::uint64_t>>(
-      [&store = store_, digest] { return store.proven_size(digest); },
+      [&store = content_.payload().disks(), digest] { return store.proven_size(digest); },
       [this, digest](std::optional<std::uint64_t> proven) {
         if (const auto found = found_.extract(digest)) add_blob(digest, found.mapped(), proven);
       },

@@ -13,7 +13,6 @@
 
 namespace waggle::cache {
 class ContentStoreDriver;
-class StoreDriver;
 }  // namespace waggle::cache
 
 namespace waggle::node {
@@ -27,7 +26,7 @@ class ContainerdWatch {
  public:
   /// Starts at once. @param core, store, content  must outlive the object
   ContainerdWatch(const boost::asio::any_io_executor& executor, const Config& config,
-                  CoreLoop& core, cache::StoreDriver& store, ContentPath& content);
+                  CoreLoop& core, ContentPath& content);
   ~ContainerdWatch();
 
  private:
@@ -39,7 +38,6 @@ class ContainerdWatch {
   void blob_lost(const Digest& digest);
 
   CoreLoop& core_;
-  cache::StoreDriver& store_;
   ContentPath& content_;
   std::map<Digest, std::uint64_t> found_;  ///< with their sizes; a worker reads their sidecars
   std::deque<Digest> unlisted_;            ///< the first is being looked at

@@ -45,16 +45,19 @@ void ContentCommands::execute(const RemoveBlob& remove) {
 }
 
 void ContentCommands::execute(const RemovePartial& remove) {
-  payload_.remove_partial(remove.digest, remove.origin);
+  payload_.remove_partial(remove.digest, remove.origin, remove.disk);
 }
 
 void ContentCommands::execute(const transfer::CreateBlob& create) {
-  payload_.create_blob(create, [this, swarm = create.swarm](auto held) {
-    core_.input([&](TimePoint at, transfer::Exchange& exchange) {
-      exchange.blob_opened(at, swarm, std::move(held));
-    });
-    fetches_.blob_opened(swarm);
-  });
+  payload_.create_blob(
+      create,
+      [this, swarm = create.swarm](auto held) {
+        core_.input([&](TimePoint at, transfer::Exchange& exchange) {
+          exchange.blob_opened(at, swarm, std::move(held));
+        });
+        fetches_.blob_opened(swarm);
+      },
+      core_.inventory().disk_of(create.swarm).value_or(cache::home_disk));
 }
 
 void ContentCommands::execute(const transfer::VerifyChunk& verify) {

@@ -60,12 +60,11 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
     : executor_(std::move(executor)),
       config_(config),
       core_(core),
-      files_(store.files()),
       writer_(store.writer()),
       metrics_(metrics) {
   activity_ = std::make_unique<ActivityDriver>(executor_, core, metrics);
   payload_ = std::make_unique<PayloadDriver>(
-      executor_, files_, worker_count(),
+      executor_, store.disks(), worker_count(),
       containerd_opener(config.config.cache.containerd_content_store),
       [&core](const std::function<void()>& inputs) { core.batch(inputs); });
   const auto inventory_input = [&core](const std::function<void(TimePoint)>& apply) {
@@ -73,8 +72,8 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
     core.pump();
   };
   local_ = std::make_unique<LocalBlobs>(
-      executor_, LocalBlobs::Deps{core.inventory(), *payload_, files_, metrics, inventory_input});
-  writers_ = std::make_unique<CacheWriters>(executor_, core, *payload_, files_);
+      executor_, LocalBlobs::Deps{core.inventory(), *payload_, metrics, inventory_input});
+  writers_ = std::make_unique<CacheWriters>(executor_, core, *payload_);
 }
 
 ContentPath::~ContentPath() = default;
@@ -135,8 +134,7 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity, c
                       config.transfer.early_bytes == "own", config.node.load_balanced});
   if (config.mirror.allow_members) allow_members(server());
   if (config.huggingface.allow_members) allow_members(hub_->server());
-  const ObjectTableDriver::Deps table{config,  core_,     *content_, *payload_,
-                                      *local_, *writers_, files_};
+  const ObjectTableDriver::Deps table{config, core_, *content_, *payload_, *local_, *writers_};
   objects_ = std::make_unique<ObjectServer>(
       executor_, ObjectServer::Deps{config_, table, *shared_, *upstream_, metrics_, activity(),
                                     *names_, worker_count()});
@@ -271,25 +269,9 @@ asio::awaitable<void> ContentPath::stop(Duration grace) {
 
 asio::awaitable<void> ContentPath::close_journals() {
   records_->close();
-  return writer_.flush(core_.inventory().disk().is_writable() ? journal_flush_max : Duration());
-}
-
-void ContentPath::disk_changed(const DiskStatus& status) {
-  const DiskState before = core_.inventory().disk().state;
-  core_.input([&](TimePoint now, transfer::Exchange& exchange) {
-    core_.inventory().disk_changed(now, status);
-    if (status.state == DiskState::hung) exchange.store_hung(now);
-  });
-  payload_->disk_changed(status);
-  if (status.state == before) return;
-  const std::string& data_dir = config_.config.node.data_dir;
-  if (status.state == DiskState::healthy)
-    return logger(LogModule::cache).info("the disk of {} works again", data_dir);
-  logger(LogModule::cache)
-      .warn(
-          "the disk of {} is {}{}{}; clients are served from peers and origins. Run `waggle "
-          "doctor`",
-          data_dir, to_text(status.state), status.problem.empty() ? "" : ": ", status.problem);
+  return writer_.flush(core_.inventory().disks().status_of(cache::home_disk).is_writable()
+                           ? journal_flush_max
+                           : Duration());
 }
 
 }  // namespace waggle::node

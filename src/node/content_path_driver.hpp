@@ -22,9 +22,6 @@
 namespace waggle {
 struct TransferLimits;
 }
-namespace waggle::cache {
-class StoreDriver;
-}
 namespace waggle::content {
 class BlobStore;
 class BlobWriters;
@@ -126,7 +123,6 @@ class ContentPath {
   boost::asio::awaitable<void> stop(Duration grace);
   /// The last step of a shutdown. Gives a disk that hangs only a short time.
   boost::asio::awaitable<void> close_journals();
-  void disk_changed(const DiskStatus& status);
 
  private:
   void open_upstream();
@@ -138,7 +134,6 @@ class ContentPath {
   boost::asio::any_io_executor executor_;
   const ConfigResult& config_;
   CoreLoop& core_;
-  cache::StoreDriver& files_;
   StateWriter& writer_;
   ops::Metrics& metrics_;
   // Each member below uses only members above it, and is destroyed before them.

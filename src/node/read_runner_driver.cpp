@@ -201,7 +201,14 @@ ReadRunner::Reader ReadRunner::advance(const ReadPtr& read) {
 ReadRunner::Reader ReadRunner::after_failure(const ReadPtr& read,
                                              const boost::system::error_code& error) {
   if (read->trail.is_exhausted()) return nullptr;
-  read->trail.note(read->step, std::exchange(read->setback, {}).value_or(failure_of(error)));
+  ReadFailure failure = std::exchange(read->setback, {}).value_or(failure_of(error));
+  // A job is there to store the blob, so it tries another disk before it reads past the cache.
+  const Inventory& inventory = deps_.distributor.inventory();
+  if (failure == ReadFailure::no_room && read->step.source == ReadSource::swarm &&
+      read->blob.policy.client == content::ReadClient::job && inventory.disks().count() > 1 &&
+      inventory.disk().is_writable())
+    failure = ReadFailure::damaged;
+  read->trail.note(read->step, failure);
   if (read->trail.is_exhausted()) return nullptr;
   // A protected copy may have arrived since.
   if (read->grant == Grant::open) read->grant = deps_.gate.decide(read->blob);

@@ -81,6 +81,16 @@ Json to_json(const SwarmInfo& swarm) {
   return out;
 }
 
+Json to_json(const DiskInfo& disk) {
+  return {{"path", disk.path},
+          {"state", disk.state},
+          {"listed", disk.is_listed},
+          {"blobs", disk.blobs},
+          {"bytes", disk.bytes},
+          {"free_bytes", disk.free_bytes},
+          {"total_bytes", disk.total_bytes}};
+}
+
 Json to_json(const CloneInfo& clone) {
   return {{"id", clone.id},
           {"name", clone.name},
@@ -155,7 +165,8 @@ Json to_json(const StatusInfo& status) {
         {"disk_bytes", status.cache_disk_bytes},
         {"max_bytes", status.cache_max_bytes},
         {"disk_free_bytes", status.disk_free_bytes},
-        {"disk_state", status.disk_state}}},
+        {"disk_state", status.disk_state},
+        {"disks", array_of(status.disks)}}},
       {"swarms", status.swarms},
       {"sessions", status.sessions},
       {"tainted", status.tainted},

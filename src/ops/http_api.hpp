@@ -5,6 +5,7 @@
 
 #include "ops/activity_info.hpp"
 #include "ops/commands.hpp"
+#include "ops/disk_info.hpp"
 #include "ops/finding.hpp"
 #include "ops/redaction.hpp"
 
@@ -98,6 +99,7 @@ struct StatusInfo {
   std::vector<KeyInfo> keys;
   std::vector<CloneInfo> clones;  ///< proven within the last 10 minutes
   std::string data_dir{};
+  std::vector<DiskInfo> disks{};
   /// "ADDRESS:PORT" by the configuration's section
   std::map<std::string, std::vector<std::string>> listeners{};
   Traffic traffic{};  ///< since the start

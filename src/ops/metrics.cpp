@@ -127,6 +127,8 @@ struct Metrics::Impl {
       gauges("name_records", "Name records in this node's copy of the table, by kind");
   Family<Gauge>& disk_state =
       gauges("disk_state", "1 for the state of the data directory's disk, 0 for the others");
+  Family<Gauge>& cache_disk_state =
+      gauges("cache_disk_state", "1 for the state of each disk of cache.disks, 0 for the others");
   Gauge& bypassed =
       gauges("runtime_bypassed",
              "1 if the container runtime is known not to pull through waggle, otherwise 0")
@@ -296,6 +298,8 @@ void Metrics::set_levels(const CoreLevels& levels) {
   m.index_bytes.Set(static_cast<double>(levels.index_bytes));
   for (const auto& [state, is_present] : levels.disk_states)
     m.disk_state.Add({{"state", state}}).Set(is_present ? 1 : 0);
+  for (const auto& [disk, state, is_present] : levels.cache_disk_states)
+    m.cache_disk_state.Add({{"disk", disk}, {"state", state}}).Set(is_present ? 1 : 0);
   m.paused.Set(levels.paused ? 1 : 0);
   m.objects_synced.Set(levels.objects_synced ? 1 : 0);
   m.objects_lost.Set(static_cast<double>(levels.objects_lost));

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -44,7 +45,9 @@ struct CoreLevels {
   std::uint64_t verify_failures_peer = 0, peer_bans = 0;
   std::uint64_t cache_bytes = 0, other_store_bytes = 0, evictions_quota = 0;
   bool paused = false;
-  std::vector<std::pair<std::string, bool>> disk_states{};          ///< true for the present one
+  std::vector<std::pair<std::string, bool>> disk_states{};  ///< true for the present one
+  std::vector<std::tuple<std::string, std::string, bool>>
+      cache_disk_states{};                                          ///< the same by path
   std::vector<std::pair<std::string, std::size_t>> name_records{};  ///< by kind
   bool objects_synced = false;
   std::uint64_t objects_lost = 0, objects_under_replicated = 0, objects_misplaced = 0;

@@ -774,8 +774,10 @@ void Exchange::blob_committed(TimePoint now, SwarmId swarm, bool ok) {
   impl_->settle_soon(now, found);
 }
 
-void Exchange::store_hung(TimePoint now) {
-  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->store_hung(now);
+void Exchange::store_hung(TimePoint now, const std::function<bool(SwarmId)>& is_on_disk) {
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) {
+    if (is_on_disk(id)) swarm->store_hung(now);
+  }
   impl_->settle(now);
 }
 

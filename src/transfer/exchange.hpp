@@ -515,8 +515,8 @@ class Exchange {
   void link_hashed(TimePoint now, SwarmId swarm, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest);
   void blob_committed(TimePoint now, SwarmId swarm, bool ok);
-  /// The disk has stopped answering. Each swarm that still needs it fails with store_failed.
-  void store_hung(TimePoint now);
+  /// A disk has stopped working. Each swarm that still needs it fails with store_failed.
+  void store_hung(TimePoint now, const std::function<bool(SwarmId)>& is_on_disk);
   void midstates_loaded(TimePoint now, const Digest& digest,
                         std::optional<std::vector<Midstate>> midstates);
 

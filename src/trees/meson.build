@@ -8,6 +8,7 @@ trees_sources = files(
   'local_copies_driver.cpp',
   'mount_point_driver.cpp',
   'mount_tables_driver.cpp',
+  'tree_layers_driver.cpp',
   'staged_file_driver.cpp',
   'tree_guard.cpp',
   'tree_manifest.cpp',

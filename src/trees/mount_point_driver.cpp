@@ -5,6 +5,7 @@
 #include "base/io/selinux_driver.hpp"
 #include "base/text.hpp"
 #include "trees/file_names.hpp"
+#include "trees/tree_layers_driver.hpp"
 #include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -180,9 +182,22 @@ FileError MountPoint::failure(const std::string& action, int number) const {
 bool MountPoint::shows(const std::string& tree) const {
   struct stat shown {};
   struct stat wanted {};
-  return ::fstatat(parent_.get(), name_.c_str(), &shown, 0) == 0 &&
-         ::stat(tree.c_str(), &wanted) == 0 && shown.st_dev == wanted.st_dev &&
-         shown.st_ino == wanted.st_ino;
+  if (::fstatat(parent_.get(), name_.c_str(), &shown, 0) != 0) return false;
+  if (::stat(tree.c_str(), &wanted) == 0 && shown.st_dev == wanted.st_dev &&
+      shown.st_ino == wanted.st_ino)
+    return true;
+  return shown_generation(tree).has_value();
+}
+
+std::optional<std::uint64_t> MountPoint::shown_generation(const std::string& tree) const {
+  struct stat shown {};
+  struct stat parent {};
+  // Only a file system without a device can be an overlay, which spares most callers the table.
+  if (::fstatat(parent_.get(), name_.c_str(), &shown, AT_SYMLINK_NOFOLLOW) != 0 ||
+      ::fstat(parent_.get(), &parent) != 0 || shown.st_dev == parent.st_dev ||
+      major(shown.st_dev) != 0)
+    return std::nullopt;
+  return overlay_generation(own_mount_table(), shown.st_dev, tree);
 }
 
 bool MountPoint::is_mounted() const {
@@ -291,10 +306,14 @@ Descriptor MountPoint::open_target() const {
 int MountPoint::try_bind(const std::string& tree, bool is_beneath) const {
   const Descriptor target = open_target();
   if (!target.is_open()) return errno;
-  const unsigned long flags =
-      MS_REMOUNT | MS_BIND | read_only_mount_flags | inherited_mount_flags(tree);
-  if (::mount(tree.c_str(), tree.c_str(), nullptr, MS_BIND, nullptr) != 0) return errno;
-  bool is_bound = ::mount(nullptr, tree.c_str(), nullptr, flags, nullptr) == 0;
+  const unsigned long flags = read_only_mount_flags | inherited_mount_flags(tree);
+  if (const auto layers = TreeLayers::read(tree)) {
+    if (const int number = layers->mount_on(tree, flags)) return number;
+  } else if (::mount(tree.c_str(), tree.c_str(), nullptr, MS_BIND, nullptr) != 0) {
+    return errno;
+  }
+  bool is_bound =
+      ::mount(nullptr, tree.c_str(), nullptr, MS_REMOUNT | MS_BIND | flags, nullptr) == 0;
   Descriptor clone;
   if (is_bound && is_beneath) {
     clone = Descriptor(static_cast<int>(
@@ -323,7 +342,8 @@ FileResult<std::string> MountPoint::attach(const std::string& tree, bool is_repl
   }
   const int number = is_replaceable && !can_mount_beneath() ? EPERM : try_bind(tree);
   if (number == 0) return {boost::system::in_place_value, "bind"};
-  if (number != EPERM && number != EACCES) return failure("mount on", number);
+  // ENODEV: the kernel has no overlay file system.
+  if (number != EPERM && number != EACCES && number != ENODEV) return failure("mount on", number);
   if ((::unlinkat(parent_.get(), name_.c_str(), AT_REMOVEDIR) != 0 && errno != ENOENT) ||
       ::symlinkat(tree.c_str(), parent_.get(), name_.c_str()) != 0)
     return failure("mount on, or make a link at,", errno);
@@ -358,7 +378,19 @@ FileResult<std::string> MountPoint::replace(const std::string& tree) const {
   return {boost::system::in_place_value, links ? "link" : "bind"};
 }
 
+FileResult<void> MountPoint::refresh(const std::string& tree) const {
+  const auto shown = shown_generation(tree);
+  const auto layers = shown ? TreeLayers::read(tree) : std::nullopt;
+  if (!layers || layers->generation == shown) return {};
+  const bool is_beneath = can_mount_beneath() && try_bind(tree, true) == 0;
+  const std::string path = descriptor_path(parent_.get()) + "/" + name_;
+  if (::umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) != 0)
+    return failure("mount again on", errno);
+  return is_beneath ? FileResult<void>() : bind(tree);
+}
+
 FileResult<void> MountPoint::overlay(const std::string& tree) const {
+  if (TreeLayers::read(tree)) return bind(tree);
   const Descriptor files(::open(tree.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const Descriptor target = files.is_open() ? open_target() : Descriptor();
   if (!target.is_open()) return failure("mount " + quote_name(tree) + " on", errno);

@@ -6,6 +6,7 @@
 #include "trees/file_error.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,7 +53,7 @@ class MountPoint {
                                                          const std::string& relative,
                                                          Parents parents);
 
-  /// True if it is a bind mount of `tree`, or a link to it.
+  /// True if it is a bind mount of `tree`, an overlay of its layers, or a link to it.
   [[nodiscard]] bool shows(const std::string& tree) const;
   /// True if anything is mounted on it.
   [[nodiscard]] bool is_mounted() const;
@@ -78,6 +79,8 @@ class MountPoint {
   /// Shows `tree` instead, with no moment between. Returns when lookups that were under way have
   /// had time to leave the old tree. @return the kind, which stays the same
   [[nodiscard]] FileResult<std::string> replace(const std::string& tree) const;
+  /// Mounts the tree again if it shows an overlay of layers that have changed since.
+  [[nodiscard]] FileResult<void> refresh(const std::string& tree) const;
   /// Makes other callers of lock() in the same parent directory wait, for up to 10 s.
   [[nodiscard]] Descriptor lock() const;
   [[nodiscard]] FileResult<void> bind(const std::string& tree) const;
@@ -94,6 +97,8 @@ class MountPoint {
   /// Empty unless it is a link to the tree of a volume.
   [[nodiscard]] std::string linked_tree() const;
   [[nodiscard]] bool is_link() const;
+  /// Set if it is an overlay of the tree's layers.
+  [[nodiscard]] std::optional<std::uint64_t> shown_generation(const std::string& tree) const;
   /// @param is_beneath  below the mount that is there  @return 0 or an errno
   [[nodiscard]] int try_bind(const std::string& tree, bool is_beneath = false) const;
   [[nodiscard]] FileError failure(const std::string& action, int number) const;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/crypto/sha256.hpp"
+#include "cache/disk_id.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "cache/io/write_back_driver.hpp"
 #include "cache/journal.hpp"
@@ -15,7 +16,8 @@ namespace waggle::cache {
 /// unless StoreDriver::commit_new has moved it.
 class NewBlob {
  public:
-  NewBlob(File file, std::string path) : file_(std::move(file)), path_(std::move(path)) {}
+  NewBlob(File file, std::string path, DiskId disk)
+      : file_(std::move(file)), path_(std::move(path)), disk_(disk) {}
   ~NewBlob();
   NewBlob(const NewBlob&) = delete;
   NewBlob& operator=(const NewBlob&) = delete;
@@ -40,6 +42,7 @@ class NewBlob {
   [[nodiscard]] MidstateList proof() const;
 
   [[nodiscard]] const Sha256& hash() const { return hash_; }
+  [[nodiscard]] DiskId disk() const { return disk_; }
   [[nodiscard]] const File& file() const { return file_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
@@ -49,6 +52,7 @@ class NewBlob {
 
   File file_;
   std::string path_;
+  DiskId disk_;
   WriteBack write_back_;
   std::uint64_t size_ = 0;
   Sha256 hash_;

@@ -5,6 +5,7 @@
 #include "base/bitfield.hpp"
 #include "base/blob_layout.hpp"
 #include "base/crypto/sha256.hpp"
+#include "cache/disk_id.hpp"
 #include "cache/error.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "cache/io/write_back_driver.hpp"
@@ -48,6 +49,7 @@ class Partial {
   [[nodiscard]] const Digest& digest() const { return header_.digest; }
   [[nodiscard]] const std::string& origin() const { return header_.origin; }
   [[nodiscard]] const BlobLayout& layout() const { return layout_; }
+  [[nodiscard]] DiskId disk() const { return disk_; }
   /// What the resume found, ascending; empty for a new partial. Moves the list out: the second call
   /// gives nothing.
   [[nodiscard]] std::vector<HeldChunk> take_resumed();
@@ -129,6 +131,7 @@ class Partial {
   const std::string directory_;
   const JournalHeader header_;
   const BlobLayout layout_;
+  DiskId disk_ = home_disk;
   std::string temporary_path_;  // not empty: of the only file
   File data_;
   File journal_;

@@ -11,12 +11,13 @@
 #include <utility>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace waggle::cache {
 
 Result<BlobHandle> BlobFile::open(FileOps& ops, std::string path, Store store,
-                                  const std::optional<Slice>& slice) {
+                                  const std::optional<Slice>& slice, DiskId disk) {
   auto file = File::open(ops, path, OpenMode::read);
   if (!file) return file.error();
   const auto stat = file->stat();
@@ -24,7 +25,8 @@ Result<BlobHandle> BlobFile::open(FileOps& ops, std::string path, Store store,
   if (!stat->regular || (slice && slice->offset + slice->size > stat->size))
     return CacheError::corrupt;
   if (stat->size >= limits::fadvise_bytes_min) file->advise(0, stat->size, FileAdvice::sequential);
-  return std::make_shared<const BlobFile>(std::move(*file), std::move(path), *stat, store, slice);
+  return std::make_shared<const BlobFile>(std::move(*file), std::move(path), *stat, store, slice,
+                                          disk);
 }
 
 bool BlobFile::is_in_place() const {
@@ -75,9 +77,48 @@ Result<std::unique_ptr<StoreDriver>> StoreDriver::open(const std::string& data_d
   return store;
 }
 
-Result<void> StoreDriver::take_lock() {
-  if (const auto made = ops_.make_directory(paths_.root()); !made) return made;
-  auto file = File::open(ops_, paths_.lock(), OpenMode::create);
+std::unique_ptr<StoreDriver> StoreDriver::of_disk(const std::string& root, DiskId disk,
+                                                  FileOps& ops) {
+  WAGGLE_ASSERT(disk != home_disk);
+  return std::unique_ptr<StoreDriver>(new StoreDriver(root, ops, disk));
+}
+
+Result<void> StoreDriver::attach(bool may_write) {
+  const std::lock_guard lock(layout_mutex_);
+  lock_file_.reset();
+  synced_directories_.clear();
+  if (const auto locked = take_lock(may_write); !locked || !may_write) return locked;
+  const auto made = make_layout();
+  return made.error() == CacheError::disk_full && ops_.stat(paths_.sidecars()) ? Result<void>()
+                                                                               : made;
+}
+
+void StoreDriver::detach() {
+  const std::lock_guard lock(layout_mutex_);
+  lock_file_.reset();
+}
+
+Result<bool> StoreDriver::is_attached() {
+  const auto marker = find_file(ops_, paths_.marker());
+  if (!marker) return {boost::system::in_place_error, marker.error()};
+  // Its holder may wait for the disk.
+  const std::unique_lock lock(layout_mutex_, std::try_to_lock);
+  if (!*marker || !lock) return {boost::system::in_place_value, marker->has_value()};
+  if (!lock_file_.is_open()) return {boost::system::in_place_value, false};
+  return lock_file_.is_at(paths_.lock());
+}
+
+std::vector<std::string> StoreDriver::directories() const {
+  std::vector<std::string> directories = paths_.directories();
+  if (disk_ != home_disk) std::erase(directories, paths_.pins());
+  return directories;
+}
+
+Result<void> StoreDriver::take_lock(bool may_write) {
+  if (disk_ == home_disk) {
+    if (const auto made = ops_.make_directory(paths_.root()); !made) return made;
+  }
+  auto file = File::open(ops_, paths_.lock(), may_write ? OpenMode::create : OpenMode::read);
   if (file.error() == CacheError::denied) {  // a read-only disk
     if (auto existing = File::open(ops_, paths_.lock(), OpenMode::read)) file = std::move(existing);
   }
@@ -87,8 +128,8 @@ Result<void> StoreDriver::take_lock() {
   return {};
 }
 
-Result<Recovered> StoreDriver::recover() {
-  auto found = recover_store(ops_, paths_);
+Result<Recovered> StoreDriver::recover(bool may_write) {
+  auto found = recover_store(ops_, paths_, may_write);
   if (!found) return found;
   orphan_count_ = found->orphan_sidecars;
   const std::lock_guard lock(mutex_);
@@ -98,12 +139,14 @@ Result<Recovered> StoreDriver::recover() {
 
 Result<void> StoreDriver::restore_layout() {
   const std::lock_guard lock(layout_mutex_);
+  if (!lock_file_.is_open()) return CacheError::not_found;
   const auto has_lock = lock_file_.is_at(paths_.lock());
   if (!has_lock) return has_lock.error();
   if (!*has_lock) {
+    if (disk_ != home_disk) return CacheError::not_found;
     if (const auto locked = take_lock(); !locked) return locked;
   }
-  for (const auto& directory : paths_.directories()) {
+  for (const auto& directory : directories()) {
     const auto found = find_file(ops_, directory);
     if (!found) return found.error();
     if (!*found) return make_layout();
@@ -138,8 +181,10 @@ Result<File> StoreDriver::create_file(const std::string& path) {
 }
 
 Result<void> StoreDriver::make_layout() {
-  for (const auto& directory : paths_.directories()) {
+  for (const auto& directory : directories()) {
     if (const auto made = ops_.make_directory(directory); !made) return made.error();
+    // The mode of the data directory does not protect what lies elsewhere.
+    if (disk_ != home_disk && ::chmod(directory.c_str(), S_IRWXU) != 0) return CacheError::denied;
   }
   if (const auto synced = ops_.sync_directory(paths_.blobs()); !synced) return synced.error();
   return ops_.sync_directory(paths_.root());
@@ -172,6 +217,7 @@ Result<PartialHandle> StoreDriver::open_partial(const PartialKey& key, std::uint
   }
   const JournalHeader header{.digest = key.first, .origin = key.second, .size = size};
   PartialHandle partial(new Partial(ops_, directory, header));
+  partial->disk_ = disk_;
   const auto opened = partial->open_files();
   if (!opened) {
     if (!*existing && delete_partial_files(ops_, directory)) {
@@ -252,6 +298,7 @@ Result<void> StoreDriver::place(const std::string& path, const MidstateList& pro
 Result<PartialHandle> StoreDriver::begin_temporary(const Digest& digest, std::uint64_t size) {
   if (size > limits::blob_bytes_max) return CacheError::invalid;
   PartialHandle partial(new Partial(ops_, {}, {.digest = digest, .origin = {}, .size = size}));
+  partial->disk_ = disk_;
   partial->temporary_path_ = temporary_path();
   auto file = create_file(partial->temporary_path_);
   if (!file) return file.error();
@@ -286,7 +333,7 @@ Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
   std::string path = temporary_path();
   auto file = create_file(path);
   if (!file) return file.error();
-  return std::make_shared<NewBlob>(*std::move(file), std::move(path));
+  return std::make_shared<NewBlob>(*std::move(file), std::move(path), disk_);
 }
 
 Result<void> StoreDriver::commit_new(const NewBlob& blob) {
@@ -359,11 +406,11 @@ void StoreDriver::forget(const Partial& partial) {
 }
 
 Result<BlobHandle> StoreDriver::open_blob(const Digest& digest) {
-  return BlobFile::open(ops_, paths_.blob(digest), BlobFile::Store::own);
+  return BlobFile::open(ops_, paths_.blob(digest), BlobFile::Store::own, {}, disk_);
 }
 
 Result<BlobHandle> StoreDriver::open_slice(const Slice& slice) {
-  return BlobFile::open(ops_, paths_.blob(slice.whole), BlobFile::Store::slice, slice);
+  return BlobFile::open(ops_, paths_.blob(slice.whole), BlobFile::Store::slice, slice, disk_);
 }
 
 bool StoreDriver::is_path_cached(const Digest& digest) const {
@@ -396,7 +443,7 @@ Result<void> StoreDriver::set_aside(const Digest& digest) {
 }
 
 Result<BlobHandle> StoreDriver::open_set_aside(const Digest& digest) {
-  return BlobFile::open(ops_, paths_.damaged(digest), BlobFile::Store::own);
+  return BlobFile::open(ops_, paths_.damaged(digest), BlobFile::Store::own, {}, disk_);
 }
 
 Result<std::shared_ptr<DamagedBlob>> StoreDriver::open_damaged(const Digest& digest,

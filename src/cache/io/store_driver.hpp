@@ -1,6 +1,6 @@
-// The cache on disk: complete blobs, partial blobs, midstate sidecars and pins under one data
-// directory. Blocking POSIX calls behind FileOps; meant for a worker pool. Layout and formats:
-// docs/reference/cache-format.md.
+// The cache on one disk: complete blobs, partial blobs and midstate sidecars, and in the data
+// directory the pins. Blocking POSIX calls behind FileOps; meant for a worker pool. Layout and
+// formats: docs/reference/cache-format.md.
 #pragma once
 
 #include "cache/error.hpp"
@@ -36,16 +36,18 @@ class BlobFile {
   /// Errors: not_found, denied, io, corrupt (not a plain file).
   /// @param slice  set: the blob is only that range of the file
   [[nodiscard]] static Result<std::shared_ptr<const BlobFile>> open(
-      FileOps& ops, std::string path, Store store, const std::optional<Slice>& slice = {});
+      FileOps& ops, std::string path, Store store, const std::optional<Slice>& slice = {},
+      DiskId disk = home_disk);
   BlobFile(File file, std::string path, const FileStat& stat, Store store,
-           const std::optional<Slice>& slice)
+           const std::optional<Slice>& slice, DiskId disk)
       : file_(std::move(file)),
         path_(std::move(path)),
         slice_(slice),
         file_size_(stat.size),
         size_(slice ? slice->size : stat.size),
         inode_(stat.inode),
-        store_(store) {}
+        store_(store),
+        disk_(disk) {}
 
   /// As it was when the file was opened.
   [[nodiscard]] std::uint64_t size() const { return size_; }
@@ -54,6 +56,7 @@ class BlobFile {
   [[nodiscard]] std::uint64_t file_offset() const { return slice_ ? slice_->offset : 0; }
   [[nodiscard]] std::uint64_t inode() const { return inode_; }
   [[nodiscard]] Store store() const { return store_; }
+  [[nodiscard]] DiskId disk() const { return disk_; }
   /// True when its path still names this file and the size is unchanged. One system call.
   [[nodiscard]] bool is_in_place() const;
   /// For sendfile; lives as long as this object.
@@ -73,6 +76,7 @@ class BlobFile {
   std::uint64_t size_;
   std::uint64_t inode_;
   Store store_;
+  DiskId disk_;
 };
 using BlobHandle = std::shared_ptr<const BlobFile>;
 
@@ -84,8 +88,19 @@ class StoreDriver {
   [[nodiscard]] static Result<std::unique_ptr<StoreDriver>> open(const std::string& data_dir,
                                                                  FileOps& ops = posix_file_ops());
 
-  /// Runs recover_store() on the data directory. Call once, before begin().
-  [[nodiscard]] Result<Recovered> recover();
+  /// For a disk other than the data directory. Nothing is touched before attach(), and nothing is
+  /// created where its marker is missing: that path may lead to the boot disk.
+  [[nodiscard]] static std::unique_ptr<StoreDriver> of_disk(const std::string& root, DiskId disk,
+                                                            FileOps& ops);
+  /// Takes the lock, and makes the directories if it may write. Errors as open().
+  Result<void> attach(bool may_write);
+  /// Gives the lock back, so that the disk can be unmounted.
+  void detach();
+  /// False if the path leads to another directory than at attach(), or that was emptied.
+  [[nodiscard]] Result<bool> is_attached();
+
+  /// Runs recover_store(). Call it before begin(), unless it may not write.
+  [[nodiscard]] Result<Recovered> recover(bool may_write = true);
 
   /// Makes the directories and the lock file again if another program deleted them. Calls that find
   /// a directory missing do this themselves.
@@ -174,6 +189,8 @@ class StoreDriver {
   /// Of the file system below the data directory.
   [[nodiscard]] Result<DiskStats> disk_stats();
   [[nodiscard]] const std::string& data_dir() const { return paths_.root(); }
+  [[nodiscard]] const StorePaths& paths() const { return paths_; }
+  [[nodiscard]] DiskId disk() const { return disk_; }
 
  private:
   using PartialKey = std::pair<Digest, std::string>;
@@ -181,7 +198,10 @@ class StoreDriver {
   /// destruction.
   class Claim;
 
-  StoreDriver(const std::string& root, FileOps& ops) : paths_(root), ops_(ops) {}
+  StoreDriver(const std::string& root, FileOps& ops, DiskId disk = home_disk)
+      : paths_(root), ops_(ops), disk_(disk) {}
+
+  [[nodiscard]] std::vector<std::string> directories() const;
 
   Result<void> make_layout();
   /// An empty file. If its directory is gone, the layout is restored first.
@@ -206,11 +226,12 @@ class StoreDriver {
   /// Renames a file, also over a directory that another program put at `to`.
   Result<void> rename_over(const std::string& from, const std::string& to);
   Result<void> remove_tree(const std::string& path);
-  Result<void> take_lock();
+  Result<void> take_lock(bool may_write = true);
   Result<void> write_sidecar(const MidstateList& list);
 
   const StorePaths paths_;
   FileOps& ops_;
+  const DiskId disk_;
   std::mutex layout_mutex_;  // guards the next two
   File lock_file_;
   std::set<std::string> synced_directories_;

@@ -13,6 +13,21 @@
 namespace waggle::cache {
 namespace {
 
+/// Refuses what a scan would delete or rename. A frozen disk would never answer.
+class ReadingFileOps final : public PosixFileOps {
+ public:
+  explicit ReadingFileOps(FileOps& ops) : ops_(ops) {}
+  Result<FileStat> stat(const std::string& path) override { return ops_.stat(path); }
+  Result<void> rename(const std::string& /*from*/, const std::string& /*to*/) override {
+    return CacheError::denied;
+  }
+  Result<void> unlink(const std::string& /*path*/) override { return CacheError::denied; }
+  Result<void> remove_directory(const std::string& /*path*/) override { return CacheError::denied; }
+
+ private:
+  FileOps& ops_;
+};
+
 Result<void> recover_sidecars(FileOps& ops, const StorePaths& paths, Recovered& found) {
   const auto names = ops.list(paths.sidecars());
   if (!names) return names.error();
@@ -34,7 +49,8 @@ Result<void> limit_sidecars(FileOps& ops, const StorePaths& paths, Recovered& fo
       found.sidecars - std::min(found.sidecars, static_cast<std::size_t>(with_blob));
   if (found.orphan_sidecars <= limits::sidecars_max) return {};
   const auto remaining = prune_sidecars(ops, paths, limits::sidecars_max);
-  if (!remaining) return remaining.error();
+  if (!remaining)
+    return remaining.error() == CacheError::denied ? Result<void>() : remaining.error();
   found.orphan_sidecars = *remaining;
   return {};
 }
@@ -135,6 +151,7 @@ Result<void> recover_partials(FileOps& ops, const StorePaths& paths, Recovered& 
 
 Result<void> recover_pins(FileOps& ops, const StorePaths& paths, Recovered& found) {
   const auto names = ops.list(paths.pins());
+  if (names.error() == CacheError::not_found) return {};  // not the data directory
   if (!names) return names.error();
   for (const auto& name : *names) {
     if (const auto digest = StorePaths::parse_hex(name)) found.pins.push_back(*digest);
@@ -150,11 +167,12 @@ Result<void> recover_pins(FileOps& ops, const StorePaths& paths, Recovered& foun
 
 }  // namespace
 
-Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths) {
+Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths, bool may_write) {
+  ReadingFileOps reading(ops);
   Recovered found;
   for (const auto step :
        {&recover_sidecars, &recover_blobs, &limit_sidecars, &recover_partials, &recover_pins}) {
-    if (const auto done = step(ops, paths, found); !done) return done.error();
+    if (const auto done = step(may_write ? ops : reading, paths, found); !done) return done.error();
   }
   std::sort(found.blobs.begin(), found.blobs.end(),
             [](const auto& a, const auto& b) { return a.digest < b.digest; });

@@ -5,6 +5,7 @@
 #include "base/bitfield.hpp"
 #include "base/digest.hpp"
 #include "base/error.hpp"
+#include "cache/disk_id.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "cache/store_paths.hpp"
 
@@ -21,6 +22,7 @@ struct StoredBlob {
   std::int64_t last_use = 0;  ///< wall clock of the commit or the last touch() [s since the epoch]
   bool pinned = false;
   bool size_is_proven = false;  ///< a sidecar confirms `size`
+  DiskId disk = home_disk;
 };
 struct StoredPartial {
   Digest digest;
@@ -29,6 +31,7 @@ struct StoredPartial {
   Bitfield held;  ///< journalled chunks; each is checked when first read
   std::uint64_t held_bytes = 0;
   std::int64_t last_use = 0;  ///< wall clock of the last write [s since the epoch]
+  DiskId disk = home_disk;
 };
 struct Recovered {
   std::vector<StoredBlob> blobs;        ///< ascending by digest
@@ -43,7 +46,9 @@ struct Recovered {
 /// Returns what is on disk after deleting leftovers. A blob counts as complete if it was renamed
 /// into place and has the size that its sidecar records; others are set aside. Stops at the first
 /// I/O error. Cost: one stat per blob and one journal replay per partial.
-/// @pre the store's directories exist, the caller holds the lock, and no partial is open
-[[nodiscard]] Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths);
+/// @param may_write  false: leftovers stay  @pre else the caller holds the lock, and no partial is
+/// open
+[[nodiscard]] Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths,
+                                              bool may_write = true);
 
 }  // namespace waggle::cache

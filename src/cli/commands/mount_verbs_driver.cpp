@@ -210,7 +210,11 @@ std::optional<MountJson> place_volume(const Options& options, const NodeCommandO
   const auto listing = fetch_mounts(options);
   if (!listing) return std::nullopt;
   const MountJson shown = mount_shown_at(*listing, *point);
-  if (!shown.is_null() && shown.value("volume", "") == id) return std::make_optional(shown);
+  if (!shown.is_null() && shown.value("volume", "") == id) {
+    const auto refreshed = point->refresh(shown.value("path", ""));
+    if (!refreshed) print_error(refreshed.error().message);
+    return refreshed ? std::make_optional(shown) : std::nullopt;
+  }
   if (shown.is_null()) {
     const std::string warning = point->exposure_warning();
     auto mount = attach_volume(options, id, "bind", [&](const std::string& tree) {

@@ -107,6 +107,7 @@ class DownloadWorker {
       : queue_(queue),
         directory_(directory),
         data_dir_(settings.data_dir),
+        disks_(settings.disks),
         progress_(progress),
         client_(settings.access, progress, [&queue] { return queue.has_failed(); }) {}
 
@@ -129,7 +130,11 @@ class DownloadWorker {
     const auto state = directory_.has(download.file);
     if (!state) return state.error();
     if (*state == TreeWriter::State::present) return FileSource::present;
-    if (const Descriptor blob = open_cached_blob(data_dir_, download.file); blob.is_open()) {
+    Descriptor blob = open_cached_blob(data_dir_, download.file);
+    for (const std::string& disk : disks_) {
+      if (!blob.is_open()) blob = open_cached_blob(disk, download.file);
+    }
+    if (blob.is_open()) {
       // The mirror decides who may have a file, even if the caller could read the cache.
       if (const auto allowed = client_.head(download.target); !allowed) return allowed.error();
       // After a failure the mirror is asked, which repairs a corrupt copy.
@@ -177,6 +182,7 @@ class DownloadWorker {
   DownloadQueue& queue_;
   const TreeWriter& directory_;
   std::string data_dir_;
+  std::vector<std::string> disks_;
   Progress& progress_;
   MirrorClient client_;
 };

@@ -42,6 +42,7 @@ struct DownloadSettings {
   unsigned jobs = 1;
   /// Of the files at once, so that the node's cache can take and share them. One may be larger.
   std::uint64_t open_bytes_max = UINT64_MAX;
+  std::vector<std::string> disks{};  ///< as data_dir, for the working entries of cache.disks
 };
 
 /// Tells the user if it has to wait for another writer.

@@ -172,6 +172,13 @@ FileResult<DownloadSettings> find_local_node(const Options& options, const GetOp
   if (status.contains("cache"))
     settings.open_bytes_max = status["cache"].value("max_bytes", UINT64_MAX) / 2;
   settings.data_dir = get.data_dir.empty() ? data_dir : get.data_dir;
+  for (const auto& disk :
+       status.value("/cache/disks"_json_pointer, nlohmann::ordered_json::array())) {
+    const std::string state = disk.value("state", "");
+    if (disk.value("path", "") != data_dir &&
+        (state == "healthy" || state == "full" || state == "read-only"))
+      settings.disks.push_back(disk.value("path", ""));
+  }
   return settings;
 }
 

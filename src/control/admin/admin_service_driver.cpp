@@ -5,6 +5,7 @@
 #include "control/commands/cluster_commands_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/reports/disk_views_driver.hpp"
 #include "control/reports/status_views.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
@@ -47,7 +48,8 @@ AdminService::AdminService(const boost::asio::any_io_executor& executor, const D
       metrics_(deps.metrics),
       self_(self),
       reloader_(std::move(loader), config_, core_.distributor().gossip(), network_, content_),
-      doctor_(executor, {config_, reloader_.last(), core_, store_, content_, network_}),
+      doctor_(executor,
+              {config_, reloader_.last(), core_, store_, content_, network_, jobs_.mounts()}),
       drain_(store_.writer(), core_, content_.objects().table(), config_.config.node.data_dir,
              std::move(drain)) {}
 
@@ -73,6 +75,7 @@ ops::StatusInfo AdminService::status() {
   status.ready = ready();
   status.draining = core_.is_draining() || drain_.is_active();
   status.disk_free_bytes = store_.free_bytes();
+  status.disks = disk_views(store_, core_.inventory());
   status.keys = key_views(network_.key_names(), core_.distributor().gossip().members(),
                           network_.links().tcp().sessions_by_key());
   return status;
@@ -248,6 +251,14 @@ std::string AdminService::metrics() {
       levels.mounted_bytes += counted.insert(snapshot->id()).second ? snapshot->bytes : 0;
   }
   levels.jobs_running = content_jobs_.table().running_count();
+  for (const ops::DiskInfo& disk : disk_views(store_, core_.inventory())) {
+    if (!disk.is_listed) continue;
+    for (const DiskState state : disk_states)
+      levels.cache_disk_states.emplace_back(disk.path, to_text(state),
+                                            to_text(state) == disk.state);
+    const std::string_view missing = to_text(DiskState::missing);
+    levels.cache_disk_states.emplace_back(disk.path, missing, missing == disk.state);
+  }
   metrics_.set_levels(levels);
   metrics_.set_clients(content_.server().client_stats());
   return metrics_.expose();

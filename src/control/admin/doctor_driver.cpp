@@ -7,7 +7,9 @@
 #include "control/doctor/peer_probes_driver.hpp"
 #include "control/doctor/probe_plan.hpp"
 #include "control/doctor/upstream_probes_driver.hpp"
+#include "control/reports/disk_views_driver.hpp"
 #include "control/reports/status_views.hpp"
+#include "control/snapshots/mounts_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
@@ -58,6 +60,23 @@ void add_network_facts(const Doctor::Deps& deps, const std::vector<gossip::Membe
   }
 }
 
+void add_cache_disk_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
+  const Inventory& inventory = deps.core.inventory();
+  facts.disks_total_bytes = deps.store.total_bytes();
+  for (const auto& [id, volume] : deps.mounts.all()) {
+    if (deps.mounts.is_outdated(id)) facts.outdated_mounts.push_back(volume.record.directory);
+  }
+  if (inventory.disks().count() == 1) return;
+  std::map<std::string, std::uint64_t> replicas;  // by path
+  for (const auto& [key, copy] : inventory.catalog().copies()) {
+    if (!key.origin && !inventory.disks().is_listed(copy.disk) &&
+        inventory.holds().is_replica(key.digest))
+      ++replicas[deps.store.disks().at(copy.disk).data_dir()];
+  }
+  for (const ops::DiskInfo& disk : disk_views(deps.store, inventory))
+    facts.disks.push_back({disk, replicas[disk.path]});
+}
+
 void add_node_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
   for (const auto& notes : {deps.latest.warnings, named_file_problems(deps.latest)}) {
     for (const ConfigNote& note : notes) facts.config_warnings.push_back(note.to_string());
@@ -67,6 +86,7 @@ void add_node_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
   facts.is_paused = deps.core.is_paused();
   facts.pause_left = deps.core.pause_switch().time_left(deps.core.now());
   facts.min_free_bytes = deps.config.config.cache.min_free.resolve(deps.store.total_bytes());
+  add_cache_disk_facts(deps, facts);
   facts.cache_bytes = deps.core.inventory().catalog().disk_bytes();
   facts.cache_max_bytes = deps.core.inventory().catalog().quota_bytes();
 }
@@ -115,10 +135,11 @@ boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> 
   mirror::CallbackGate<void> census(executor_);
   ObjectTableDriver& table = deps_.content.objects().table();
   table.refresh_status([done = census.callback()] { done({}); });
-  const DiskStatus disk = deps_.core.inventory().disk();
+  const DiskSpaces& disks = deps_.core.inventory().disks();
+  const DiskStatus disk = disks.status_of(cache::home_disk);
   co_await add_disk_facts(&deps_.store, disk, &facts);
   co_await examination->wait();
-  facts.disk_state = to_text(deps_.core.inventory().disk_state());
+  facts.disk_state = to_text(disks.state_of(cache::home_disk));
   facts.is_disk_readable = deps_.core.inventory().disk().is_readable();
   upstream.finish();
   (void)co_await census.wait(std::chrono::steady_clock::time_point::max());

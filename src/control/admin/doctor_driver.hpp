@@ -19,6 +19,7 @@ class CoreLoop;
 class DataStore;
 class PeerNetwork;
 class PeerProbes;
+class Mounts;
 struct ConfigResult;
 
 /// All calls on the executor's thread.
@@ -32,6 +33,7 @@ class Doctor {
     DataStore& store;
     ContentPath& content;
     PeerNetwork& network;
+    const Mounts& mounts;
   };
 
   /// Starts to answer the probes of other members.

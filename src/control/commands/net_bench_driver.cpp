@@ -131,7 +131,7 @@ std::uint64_t NetBench::room_bytes() const {
   const std::uint64_t min_free = deps_.config.cache.min_free.resolve(deps_.store.total_bytes());
   const std::uint64_t unused = std::min(left(catalog.quota_bytes(), catalog.bytes()),
                                         left(deps_.store.free_bytes(), min_free));
-  return left(unused, catalog.reserved());
+  return std::min(left(unused, catalog.reserved()), deps_.core.inventory().blob_room_bytes());
 }
 
 std::string NetBench::obstacle() const {
@@ -170,12 +170,13 @@ asio::awaitable<void> NetBench::run(std::string label_terms) {
 
 asio::awaitable<void> NetBench::measure_disk() {
   const auto rate = std::make_shared<std::optional<double>>();
-  const auto job = [rate, &store = deps_.store.files(),
+  const cache::DiskId disk = deps_.core.inventory().choose_disk(run_->size);
+  const auto job = [rate, &store = deps_.store.disks().at(disk),
                     size = std::min(run_->size, disk_sample_bytes_max)] {
     *rate = disk_write_rate(store, size);
     return true;
   };
-  co_await run_blocking(deps_.content.payload().committers(), job);
+  co_await run_blocking(deps_.content.payload().committers(disk), job);
   run_->disk_rate = *rate;
 }
 

@@ -16,7 +16,9 @@ using Findings = std::vector<Finding>;
 
 /// members, hints, cluster, udp, tcp, mtu, versions.
 void check_network(const DoctorFacts& facts, Findings& out);
-/// data_dir, disk, store, replicas.
+/// disks, unused_disk, mounts.
+void check_disks(const DoctorFacts& facts, Findings& out);
+/// data_dir, disk, those of check_disks(), store, replicas.
 void check_storage(const DoctorFacts& facts, Findings& out);
 /// upstream, pause, huggingface, buckets.
 void check_upstreams(const DoctorFacts& facts, Findings& out);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "ops/disk_info.hpp"
 #include "ops/finding.hpp"
 
 #include <cstdint>
@@ -123,6 +124,18 @@ struct DoctorFacts {
   std::string missing_mount;  ///< a mount point above data_dir where nothing is mounted
   std::uint64_t disk_free_bytes = 0, min_free_bytes = 0;
   std::uint64_t cache_bytes = 0, cache_max_bytes = 0;
+  struct Disk {
+    DiskInfo info;
+    std::uint64_t replicas = 0;  ///< blobs of local buckets
+  };
+  std::vector<Disk> disks;  ///< empty if the cache is only the data directory
+  std::uint64_t disks_total_bytes = 0;
+  /// The local file system with the most free space that the cache does not use.
+  struct FileSystem {
+    std::string device, mount_point;
+    std::uint64_t free_bytes = 0;
+  } unused_file_system;
+  std::vector<std::string> outdated_mounts;  ///< their directories
 
   /// Of local buckets; as ObjectsInfo.
   struct Objects {

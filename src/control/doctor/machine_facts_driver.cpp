@@ -15,6 +15,7 @@
 #include <system_error>
 #include <utility>
 
+#include <mntent.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -87,6 +88,27 @@ ContentStoreFact find_content_store(const std::string& path) {
   return store;
 }
 
+/// Looks only at local file systems, because a remote one may hang.
+ops::DoctorFacts::FileSystem find_unused_file_system(const std::set<std::uint64_t>& used_devices) {
+  const std::set<std::string_view> local_types{"btrfs", "ext4", "f2fs", "xfs", "zfs"};
+  ops::DoctorFacts::FileSystem best;
+  const std::unique_ptr<FILE, int (*)(FILE*)> table(::setmntent("/proc/self/mounts", "re"),
+                                                    ::endmntent);
+  std::set<std::uint64_t> seen = used_devices;
+  mntent entry{};
+  std::array<char, 4096> line{};
+  while (table && ::getmntent_r(table.get(), &entry, line.data(), line.size()) != nullptr) {
+    struct stat status {};
+    if (!local_types.contains(entry.mnt_type) || ::stat(entry.mnt_dir, &status) != 0 ||
+        !seen.insert(status.st_dev).second)
+      continue;
+    const auto disk = cache::posix_file_ops().disk_stats(entry.mnt_dir);
+    if (disk && disk->free_bytes > best.free_bytes)
+      best = {entry.mnt_fsname, entry.mnt_dir, disk->free_bytes};
+  }
+  return best;
+}
+
 }  // namespace
 
 void add_machine_facts(const Config& running, const Config& latest, ops::DoctorFacts& facts) {
@@ -104,9 +126,15 @@ boost::asio::awaitable<void> add_disk_facts(DataStore* store, DiskStatus status,
     std::optional<std::uint64_t> free_bytes;
     std::optional<std::string> missing_mount;
     bool is_noexec = false;
+    ops::DoctorFacts::FileSystem unused;
   };
   const auto found = std::make_shared<Found>();
-  const auto inspect = [found, &files = store->files()] {
+  std::set<std::uint64_t> devices;
+  for (cache::DiskId disk = 0; disk < store->disks().count(); ++disk) {
+    if (store->disks().is_listed(disk)) devices.insert(store->watch(disk).size().device);
+  }
+  const auto inspect = [found, devices, &files = store->files()] {
+    found->unused = find_unused_file_system(devices);
     const std::string probe = files.data_dir() + "/doctor-probe";
     const auto written = write_file_atomically(probe, "x", 0600);
     ::unlink(probe.c_str());
@@ -126,7 +154,9 @@ boost::asio::awaitable<void> add_disk_facts(DataStore* store, DiskStatus status,
   if (status.state != DiskState::full || !is_disk_full(written.error()))
     facts->data_dir_problem = written ? "" : written.error().message();
   facts->is_disk_full = is_disk_full(written.error());
-  facts->disk_free_bytes = found->free_bytes.value_or(facts->disk_free_bytes);
+  if (store->disks().count() == 1)
+    facts->disk_free_bytes = found->free_bytes.value_or(facts->disk_free_bytes);
+  facts->unused_file_system = found->unused;
   facts->is_data_dir_noexec = found->is_noexec;
   facts->missing_mount = found->missing_mount.value_or("");
 }

@@ -2,6 +2,7 @@
 #include "base/user_text.hpp"
 #include "control/doctor/checks.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -9,6 +10,8 @@ namespace waggle::ops::doctor {
 namespace {
 
 std::string free_space_advice(const DoctorFacts& facts) {
+  if (!facts.disks.empty() && !facts.is_disk_full)
+    return "free space on the disks, or add one to cache.disks";
   return "free space on the file system of " + facts.data_dir +
          " (`waggle gc` deletes unused partial downloads), or move node.data_dir to a larger disk";
 }
@@ -51,7 +54,10 @@ Finding judge_disk(const DoctorFacts& facts) {
   const std::string usage = "the cache uses " + format_bytes(facts.cache_bytes, UnitStyle::fixed) +
                             " of at most " + format_bytes(facts.cache_max_bytes, UnitStyle::fixed);
   const std::string available = format_bytes(facts.disk_free_bytes, UnitStyle::fixed) + " free";
-  if (facts.disk_free_bytes >= facts.min_free_bytes)
+  const auto has_room = [](const DoctorFacts::Disk& disk) {
+    return disk.info.is_listed && disk.info.state == "healthy";
+  };
+  if (facts.disk_free_bytes >= facts.min_free_bytes || std::ranges::any_of(facts.disks, has_room))
     return {Level::ok, "disk", available + "; " + usage, ""};
   return {Level::warn, "disk",
           "the disk is too full to cache new content: " + available + ", below cache.min_free (" +
@@ -138,6 +144,7 @@ Finding judge_hidden_bucket(const std::string& name) {
 void check_storage(const DoctorFacts& facts, Findings& out) {
   out.push_back(judge_data_dir(facts));
   out.push_back(judge_disk(facts));
+  check_disks(facts, out);
   out.push_back(judge_content_store(facts));
   if (facts.objects.entries > 0) out.push_back(judge_replicas(facts.objects));
   for (const std::string& name : facts.hidden_buckets) out.push_back(judge_hidden_bucket(name));

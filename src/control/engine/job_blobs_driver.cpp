@@ -146,8 +146,10 @@ JobStep JobBlobs::kept(Digest digest, std::uint64_t size) {
 }
 
 Trouble JobBlobs::not_kept(std::uint64_t bytes) const {
-  const bool may_work = bytes <= std::min(reread_bytes_max, deps_.core.inventory().room_bytes()) &&
-                        !deps_.core.is_paused();
+  // If one of several disks has failed, the next attempt takes another.
+  const Inventory& inventory = deps_.core.inventory();
+  const bool may_work = (bytes <= reread_bytes_max || inventory.disks().count() > 1) &&
+                        bytes <= inventory.blob_room_bytes() && !deps_.core.is_paused();
   return {deps_.why_not_kept(bytes), FailureCause::no_room,
           may_work ? Trouble::Retry::later : Trouble::Retry::never};
 }
@@ -161,9 +163,9 @@ boost::asio::awaitable<void> JobBlobs::check_cached(std::vector<Digest> blobs, b
     const bool is_doubtful = doubts_all || (options_.pin && !deps_.pins.table().is_pinned(blob));
     if (deps_.is_here(blob)) (is_doubtful ? doubtful : others).push_back(blob);
   }
-  const std::function<bool()> add_unmarked = [&, paths = cache::StorePaths(deps_.data_dir)] {
-    std::ranges::copy_if(others, std::back_inserter(doubtful), [&paths](const Digest& blob) {
-      const auto status = cache::posix_file_ops().stat(paths.blob(blob));
+  const std::function<bool()> add_unmarked = [&] {
+    std::ranges::copy_if(others, std::back_inserter(doubtful), [this](const Digest& blob) {
+      const auto status = cache::posix_file_ops().stat(deps_.disks.path_of(blob));
       return !status || !status->is_unchanged();
     });
     return true;

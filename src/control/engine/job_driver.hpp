@@ -17,6 +17,10 @@
 #include <memory>
 #include <set>
 
+namespace waggle::cache {
+class DiskSet;
+}
+
 namespace waggle::node {
 
 class CoreLoop;
@@ -57,7 +61,7 @@ struct JobDeps {
   Mounts& mounts;
   JobTable& table;
   boost::asio::any_io_executor workers;  ///< may read the cache's files
-  std::string data_dir;
+  const cache::DiskSet& disks;
   /// For the user: why a blob of this size was downloaded and is not in the cache.
   std::function<std::string(std::uint64_t)> why_not_kept;
   ProvenanceStore& provenance;

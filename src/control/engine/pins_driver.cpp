@@ -14,7 +14,7 @@ namespace waggle::node {
 namespace {
 
 /// What a stored blob refers to, if it is a manifest or an index.
-std::vector<Digest> references_of(cache::StoreDriver& store, const Digest& digest) {
+std::vector<Digest> references_of(const cache::DiskSet& store, const Digest& digest) {
   const auto blob = store.open_blob(digest);
   if (!blob || (*blob)->size() > limits::manifest_bytes_max) return {};
   Bytes bytes(1);
@@ -44,11 +44,12 @@ Result<void> write_pin_file(cache::StoreDriver& store, const Digest& blob,
 }  // namespace
 
 PinsDriver::PinsDriver(boost::asio::any_io_executor executor,
-                       const boost::asio::any_io_executor& disk, cache::StoreDriver& store,
+                       const boost::asio::any_io_executor& disk, const cache::DiskSet& disks,
                        SetPinned set_pinned)
     : executor_(std::move(executor)),
       disk_(strand_of(disk)),
-      store_(store),
+      disks_(disks),
+      store_(disks.home()),
       set_pinned_(std::move(set_pinned)) {}
 
 void PinsDriver::load(const std::vector<Digest>& pinned) {
@@ -58,7 +59,7 @@ void PinsDriver::load(const std::vector<Digest>& pinned) {
     set_pinned_(blob, true);
   }
   change([this](cache::PinTable& table) {
-    table.group_bare_pins([this](const Digest& blob) { return references_of(store_, blob); });
+    table.group_bare_pins([this](const Digest& blob) { return references_of(disks_, blob); });
   });
   save();
 }

@@ -3,7 +3,7 @@
 
 #include "base/digest.hpp"
 #include "base/error.hpp"
-#include "cache/io/store_driver.hpp"
+#include "cache/io/disk_set_driver.hpp"
 #include "cache/pin_table.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -21,10 +21,10 @@ class PinsDriver {
   using SetPinned = std::function<void(const Digest&, bool pinned)>;
   using Saved = std::function<void(Result<void>)>;
 
-  /// @param store  outlives `disk`'s jobs
+  /// @param disks  outlives `disk`'s jobs
   /// @param set_pinned  tells eviction
   PinsDriver(boost::asio::any_io_executor executor, const boost::asio::any_io_executor& disk,
-             cache::StoreDriver& store, SetPinned set_pinned);
+             const cache::DiskSet& disks, SetPinned set_pinned);
   ~PinsDriver() { *alive_ = false; }
   PinsDriver(const PinsDriver&) = delete;
   PinsDriver& operator=(const PinsDriver&) = delete;
@@ -42,7 +42,8 @@ class PinsDriver {
  private:
   boost::asio::any_io_executor executor_;
   boost::asio::any_io_executor disk_;
-  cache::StoreDriver& store_;
+  const cache::DiskSet& disks_;
+  cache::StoreDriver& store_;  ///< of the data directory
   SetPinned set_pinned_;
   cache::PinTable table_;
   std::set<Digest> unsaved_;

@@ -49,13 +49,15 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
       core_(core),
       store_(store),
       local_(content.local_blobs()),
-      pins_(executor, content.payload().committers(), store.files(),
+      pins_(executor, content.payload().committers(), store.disks(),
             [&core](const Digest& digest, bool pinned) {
               core.inventory().set_pinned(digest, pinned);
             }),
-      snapshots_(content.payload().committers(), store.files().data_dir() + "/snapshots",
-                 core.inventory(), pins_.table(), content.lookups()),
-      mounts_(executor, core, content, store.files().data_dir(), std::move(volume_prefix)),
+      snapshots_(content.payload().committers(), store.disks(), core.inventory(), pins_.table(),
+                 content.lookups()),
+      mounts_(executor, core, content, std::move(volume_prefix)),
+      pin_repairs_(core, content.store(), pins_.table(), snapshots_),
+      disks_(store, core, content.payload(), local_),
       named_(core, content, pins_.table(), snapshots_, mounts_),
       verify_(executor, content.payload(),
               verify_callbacks(core.inventory().catalog(), local_, mounts_)),
@@ -64,12 +66,10 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
              store.files().data_dir() + "/scrub") {}
 
 void CacheJobs::recover() {
-  auto recovered = store_.files().recover();
-  if (!recovered)
-    throw StartError(1, "cannot read the cache in node.data_dir: " + recovered.error().message());
-  const std::size_t blobs = recovered->blobs.size();
-  const std::size_t partials = recovered->partials.size();
-  recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
+  cache::Recovered recovered = disks_.recover();
+  const std::size_t blobs = recovered.blobs.size();
+  const std::size_t partials = recovered.partials.size();
+  recovery_ = restore_catalog(core_.now(), std::move(recovered), core_.distributor(),
                               [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
   snapshots_.load();
   mounts_.load(snapshots_);
@@ -84,9 +84,10 @@ void CacheJobs::start(Duration scrub_period) {
   // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
   if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
-  core_.inventory().disk_free(core_.now(), store_.free_bytes());
-  store_.watch().on_measured(
-      [this](std::uint64_t bytes) { core_.inventory().disk_measured(bytes); });
+  disks_.start([this] {
+    mounts_.repairs().disks_changed();
+    pin_repairs_.disks_changed();
+  });
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
   if (!snapshots_.all().empty() || !pins_.table().images().empty())
     spawn(executor_, share_names_when_ready());
@@ -106,6 +107,7 @@ void CacheJobs::upkeep() {
   // Until then, containerd's store may not have been read.
   if (core_.is_ready()) {
     named_.observe_images();
+    if (store_.disks().count() > 1) spawn(executor_, pin_repairs_.repair());
     snapshots_.upkeep(mounts_.table().snapshot_ids());
   }
   core_.inventory().upkeep(core_.now());
@@ -127,6 +129,11 @@ std::string CacheJobs::disk_refusal() const {
 
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
   if (std::string refusal = disk_refusal(); !refusal.empty()) return {std::move(refusal), 0};
+  const cache::Catalog& catalog = core_.inventory().catalog();
+  if (const auto* copy = catalog.find_blob(digest); copy != nullptr && catalog.is_fixed(copy->disk))
+    return {"the blob lies in " + store_.disks().at(copy->disk).data_dir() +
+                ", which cannot be written; run `waggle doctor`",
+            0};
   const auto freed = core_.inventory().remove(core_.now(), digest);
   core_.pump();
   if (freed) {

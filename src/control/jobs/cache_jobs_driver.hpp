@@ -5,7 +5,9 @@
 #include "control/engine/pins_driver.hpp"
 #include "control/jobs/named_content_driver.hpp"
 #include "control/snapshots/mounts_driver.hpp"
+#include "control/snapshots/pin_repairs_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "node/store/disk_changes_driver.hpp"
 #include "node/store/recovery_driver.hpp"
 #include "node/store/scrub_driver.hpp"
 #include "node/store/verify_driver.hpp"
@@ -22,7 +24,6 @@ namespace waggle::node {
 
 class ContentPath;
 class CoreLoop;
-class DataStore;
 class LocalBlobs;
 
 /// The operator's commands behave as documented in ops::ApiSource. All calls on the executor's
@@ -53,6 +54,12 @@ class CacheJobs {
   /// Releases the blob from all pins.
   void drop_pins(const Digest& digest);
 
+  /// Names who is asked to fetch the lost files of mounts and pins that no node holds.
+  void on_refetch(const Refetch& refetch) {
+    mounts_.repairs().on_refetch(refetch);
+    pin_repairs_.on_refetch(refetch);
+  }
+
   [[nodiscard]] ops::VerifyInfo verify_info() const { return verify_.info(); }
   [[nodiscard]] const cache::PinTable& pins() const { return pins_.table(); }
   [[nodiscard]] PinsDriver& pins_driver() { return pins_; }
@@ -71,6 +78,8 @@ class CacheJobs {
   PinsDriver pins_;
   Snapshots snapshots_;
   Mounts mounts_;
+  PinRepairs pin_repairs_;
+  DiskChanges disks_;
   NamedContent named_;
   VerifyDriver verify_;
   ScrubDriver scrub_;

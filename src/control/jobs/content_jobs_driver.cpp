@@ -74,6 +74,9 @@ std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t siz
   if (needed > inventory.quota_room_bytes()) return start + room_problem(inventory, needed);
   if (needed > inventory.disk_room_bytes())
     return start + "the disk would have less than cache.min_free left; free some space";
+  if (inventory.space_of(size) > inventory.blob_room_bytes())
+    return start + "a file must fit on one of cache.disks, and the most room on one is " +
+           format_bytes(inventory.blob_room_bytes());
   if (!config.mirror.share_unproven)
     return start + "objects are cached only if mirror.share_unproven is true";
   return start + "the cache could not store it; `waggle doctor` and waggled's log name the cause";
@@ -123,7 +126,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             cache.mounts(),
             table_,
             content.payload().readers(),
-            config.node.data_dir,
+            content.payload().disks(),
             [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
             content.provenance(),
             [this] {
@@ -145,12 +148,12 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
     }
     cache_.mounts().blob_changed(digest);
   });
-  cache_.mounts().repairs().on_refetch(std::bind_front(&ContentJobs::start_repair, this));
+  cache_.on_refetch(std::bind_front(&ContentJobs::start_repair, this));
 }
 
 ContentJobs::~ContentJobs() {
   core_.inventory().on_blob_changed({});
-  cache_.mounts().repairs().on_refetch({});
+  cache_.on_refetch({});
 }
 
 void ContentJobs::restore_pause() { pause_->restore(); }
@@ -439,7 +442,7 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   return add_job(command, credentials, [&](JobId id, const auto& /*progress*/) {
     request.options.job = id;
     if (request.options.to)
-      request.target = make_directory_target(*request.options.to, deps_.data_dir);
+      request.target = make_directory_target(*request.options.to, config_.node.data_dir);
     return make_fetch_job(deps_, std::move(request));
   });
 }

@@ -49,6 +49,7 @@ MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_pat
                     {"files", files},
                     {"damaged_files", volume.lost.size()}};
   if (!with.empty()) json["with"] = with;
+  if (mounts.is_outdated(id)) json["outdated"] = true;
   if (shows_path && volume.record.user) json["user"] = *volume.record.user;
   if (shows_path)
     json.update({{"volume", id}, {"path", mounts.tree_of(id)}, {"site", volume.site}});

@@ -2,9 +2,7 @@
 #include "control/snapshots/mount_repairs_driver.hpp"
 
 #include "content/blob_reader_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "control/snapshots/publication.hpp"
-#include "naming/content_name.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
@@ -19,34 +17,6 @@
 namespace waggle::node {
 
 namespace asio = boost::asio;
-
-namespace {
-
-/// The name of this very version, if the protocol has one: a branch or a tag may have moved.
-std::string exact_name_of(const Snapshot& snapshot) {
-  mirror::ContentName name = mirror::read_content_name(snapshot.pin.name);
-  if (auto* model = std::get_if<mirror::ModelReference>(&name)) model->revision = snapshot.version;
-  if (auto* image = std::get_if<mirror::ImageName>(&name)) image->reference = snapshot.version;
-  if (auto* publication = std::get_if<mirror::PublicationName>(&name))
-    publication->version = snapshot.version;
-  return mirror::shown_name(name);
-}
-
-/// Reads a blob from its holders into the cache.
-asio::awaitable<void> fetch_from_holders(content::BlobStore* store, Digest digest,
-                                         std::uint64_t size) {
-  const auto deadline = [] { return std::chrono::steady_clock::now() + std::chrono::seconds(30); };
-  const auto reader = store->open(mirror::blob_of_holders(digest, size, {}), std::nullopt);
-  const auto info = co_await reader->open(deadline());
-  for (std::uint64_t at = 0; info && at < size;) {
-    const mirror::ByteRange rest{at, size - 1};
-    const auto part = co_await reader->next(rest, deadline());
-    if (!part) break;
-    at += part->size;
-  }
-}
-
-}  // namespace
 
 MountRepairs::MountRepairs(CoreLoop& core, ContentPath& content, VolumeTable& table,
                            VolumeFolders& folders)
@@ -98,7 +68,7 @@ void MountRepairs::note_lost(const Digest& digest) {
               "{} in {} may have wrong bytes; it is replaced from a peer or the origin, or else "
               "after `waggle warm {}`",
               loggable(file->path), loggable(volume.record.directory),
-              loggable(exact_name_of(*snapshot)));
+              loggable(exact_name_of(snapshot->pin.name, snapshot->version)));
     }
   }
 }
@@ -112,7 +82,7 @@ asio::awaitable<std::set<Digest>> MountRepairs::check_copies(Digest manifest) {
     if (!first.files.empty() && first.files.front().digest == manifest && Publication::of(first))
       trees.emplace(id, folders_.open_tree(id, table_.all().at(id)));
   }
-  const auto sound_inodes = std::make_shared<std::set<std::uint64_t>>();
+  const auto sound_inodes = std::make_shared<std::map<cache::DiskId, std::set<std::uint64_t>>>();
   std::set<Digest> damaged;
   for (const auto& entry : trees) {
     const std::function<std::set<Digest>()> job = [tree = entry.second, sound_inodes] {
@@ -129,29 +99,25 @@ asio::awaitable<std::set<Digest>> MountRepairs::check_copies(Digest manifest) {
   co_return damaged;
 }
 
-asio::awaitable<void> MountRepairs::repair(std::string id) {
+asio::awaitable<void> MountRepairs::repair(std::string id, bool checks_layers) {
   if (!table_.all().contains(id)) co_return;
   std::set<Digest> back;
   const std::set<Digest> lost = table_.all().at(id).lost;
   for (const Digest& digest : lost) {
-    const auto size = core_.distributor().known_size(digest);
     if (core_.inventory().catalog().find_blob(digest) != nullptr) {
       back.insert(digest);
-    } else if (size) {
-      co_await fetch_from_holders(&content_.store(), digest, *size);
+    } else {
+      co_await fetch_from_holders(&core_, &content_.store(), digest);
     }
   }
   refetch(id);
-  if (back.empty() || !table_.all().contains(id)) co_return;
-  const std::function<VolumeTree::Outcome()> job = [tree =
-                                                        folders_.open_tree(id, table_.all().at(id)),
-                                                    back, kind = table_.all().at(id).record.kind] {
-    // An overlay goes on showing a file that was replaced below it.
-    return kind == "overlay" ? tree.rewrite(back) : tree.relink(back);
-  };
+  if ((back.empty() && !checks_layers) || !table_.all().contains(id)) co_return;
+  const std::function<VolumeTree::Outcome()> job =
+      [tree = folders_.open_tree(id, table_.all().at(id)), back,
+       kind = table_.all().at(id).record.kind] { return tree.repair(back, kind == "overlay"); };
   const VolumeTree::Outcome outcome = co_await result_on(folders_.threads(Pool::trees), job);
   const auto volume = table_.all().find(id);
-  if (volume == table_.all().end() || !outcome.problem.empty()) co_return;
+  if (volume == table_.all().end() || !outcome.problem.empty() || back.empty()) co_return;
   for (const Digest& digest : back) {
     table_.set_lost(id, digest, false);
     post_task(folders_.ordered(),
@@ -170,7 +136,7 @@ void MountRepairs::refetch(const std::string& id) {
     for (const SnapshotEntry& file : snapshot->files) {
       if (volume.lost.contains(file.digest) && !content_.store().is_available(file.digest) &&
           !Publication::of(*snapshot))
-        paths[exact_name_of(*snapshot)].push_back(file.path);
+        paths[exact_name_of(snapshot->pin.name, snapshot->version)].push_back(file.path);
     }
   }
   if (paths.empty() || !table_.take_refetch(core_.now(), id)) return;
@@ -178,11 +144,13 @@ void MountRepairs::refetch(const std::string& id) {
 }
 
 asio::awaitable<void> MountRepairs::repair_all() {
+  const bool checks_layers = std::exchange(have_disks_changed_, false);
   std::vector<std::string> damaged;
   for (const auto& [id, volume] : table_.all()) {
-    if (!volume.lost.empty() && !volume.record.kind.empty()) damaged.push_back(id);
+    if ((checks_layers || !volume.lost.empty()) && !volume.record.kind.empty())
+      damaged.push_back(id);
   }
-  for (const std::string& id : damaged) co_await repair(id);
+  for (const std::string& id : damaged) co_await repair(id, checks_layers);
 }
 
 }  // namespace waggle::node

@@ -2,6 +2,7 @@
 // Design: docs/design/snapshots.md.
 #pragma once
 
+#include "control/snapshots/refetch_driver.hpp"
 #include "control/snapshots/volume_folders_driver.hpp"
 
 namespace waggle::node {
@@ -27,9 +28,10 @@ class MountRepairs {
   /// @return the blobs of those
   boost::asio::awaitable<std::set<Digest>> check_copies(Digest manifest);
   /// Names who is asked to fetch damaged files again that no node holds.
-  using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
   void on_refetch(Refetch refetch) { refetch_ = std::move(refetch); }
 
+  /// The next repair also looks for layers that are gone, as after two disks were swapped.
+  void disks_changed() { have_disks_changed_ = true; }
   boost::asio::awaitable<void> repair_all();
 
  private:
@@ -39,7 +41,7 @@ class MountRepairs {
   bool mark_lost(const std::string& id, const Digest& digest);
   void note_lost(const Digest& digest);
 
-  boost::asio::awaitable<void> repair(std::string id);
+  boost::asio::awaitable<void> repair(std::string id, bool checks_layers);
   void refetch(const std::string& id);
 
   CoreLoop& core_;
@@ -47,6 +49,7 @@ class MountRepairs {
   VolumeTable& table_;
   VolumeFolders& folders_;
   Refetch refetch_;
+  bool have_disks_changed_ = true;
 };
 
 }  // namespace waggle::node

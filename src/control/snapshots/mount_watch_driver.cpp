@@ -2,7 +2,7 @@
 #include "control/snapshots/mount_watch_driver.hpp"
 
 #include "base/io/read_file_driver.hpp"
-#include "base/limits.hpp"
+#include "trees/tree_layers_driver.hpp"
 
 #include <sys/stat.h>
 
@@ -41,10 +41,7 @@ bool has_rebooted_since(const MountRecord& record) {
   return now.uptime_seconds < record.uptime_seconds;
 }
 
-MountWatch::MountWatch() {
-  if (auto table = read_file("/proc/self/mountinfo", 64 * limits::MiB))
-    mount_table_ = *std::move(table);
-}
+MountWatch::MountWatch() : mount_table_(mirror::own_mount_table()) {}
 
 MountSighting MountWatch::look_at(const std::string& directory, const std::string& tree,
                                   const std::string& id) const {
@@ -56,7 +53,8 @@ MountSighting MountWatch::look_at(const std::string& directory, const std::strin
   const bool has_tree = ::stat(tree.c_str(), &wanted) == 0;
   const bool exists = ::stat(directory.c_str(), &shown) == 0;
   if (!exists && errno != ENOENT && errno != ENOTDIR) return sighting;
-  if (exists && has_tree && shown.st_dev == wanted.st_dev && shown.st_ino == wanted.st_ino) {
+  const bool is_tree = has_tree && shown.st_dev == wanted.st_dev && shown.st_ino == wanted.st_ino;
+  if (exists && (is_tree || mirror::overlay_generation(mount_table_, shown.st_dev, tree))) {
     sighting.state = MountSighting::State::shown;
   } else if (mount_table_.find(id) != std::string::npos) {
     sighting.state = MountSighting::State::elsewhere;

@@ -18,6 +18,7 @@
 #include "node/system/state_files_driver.hpp"
 #include "trees/mount_point_driver.hpp"
 #include "trees/mount_tables_driver.hpp"
+#include "trees/tree_layers_driver.hpp"
 
 #include <sodium.h>
 #include <sys/stat.h>
@@ -33,7 +34,6 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::size_t volume_id_bytes = 16;
 constexpr mode_t closed_folder_mode = 0710;
 constexpr mode_t open_folder_mode = 0711;
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
@@ -92,6 +92,25 @@ Sightings look_at_all(const std::map<std::string, Watched>& places, DirectoryCal
   return sightings;
 }
 
+/// The files' times give the order of eviction after a restart.
+void touch_blobs(cache::StoreDriver& store, const std::vector<SnapshotPtr>& snapshots) {
+  for (const SnapshotPtr& snapshot : snapshots) {
+    for (const Digest& blob : snapshot->blobs()) static_cast<void>(store.touch(blob));
+  }
+}
+
+/// Each disk does it in the order of its evictions, and none waits for another. Thread-safe.
+void remove_layers(PayloadDriver& payload, const std::vector<SnapshotPtr>& snapshots) {
+  const cache::DiskSet& disks = payload.disks();
+  for (cache::DiskId disk = 1; disk < disks.count(); ++disk) {
+    if (disks.access(disk) != cache::DiskSet::Access::write) continue;
+    post_task(payload.ordered_workers(disk), [&disks, disk, snapshots] {
+      VolumeFolders::remove_ended_layers(disks, disk);
+      touch_blobs(disks.at(disk), snapshots);
+    });
+  }
+}
+
 MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountRequest& request) {
   MountRecord record{request.directory, request.layout, snapshots.front()->id()};
   record.user = request.user;
@@ -103,20 +122,20 @@ MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountReq
 }  // namespace
 
 Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
-               const std::string& data_dir, std::string volume_prefix)
+               std::string volume_prefix)
     : executor_(std::move(executor)),
       core_(core),
       content_(content),
       volume_prefix_(std::move(volume_prefix)),
       table_(core.inventory()),
-      folders_(data_dir) {}
+      folders_(content.payload().disks()) {}
 
 void Mounts::load(Snapshots& snapshots) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(folders_.directory(), error), end;
        !error && file != end; file.increment(error)) {
     const std::string id = file->path().filename().string();
-    if (!mirror::is_lower_hex(id, 2 * volume_id_bytes)) continue;
+    if (!mirror::is_lower_hex(id, 2 * VolumeFolders::id_bytes)) continue;
     const auto text = read_file(folders_.record_of(id), limits::MiB, PipeTimeouts{});
     const auto record = text ? MountRecord::decode(*text) : std::nullopt;
     const auto site = read_file(folders_.site_file_of(id), Volume::site_bytes_max, PipeTimeouts{});
@@ -128,7 +147,7 @@ void Mounts::load(Snapshots& snapshots) {
       if (!record && restore_previous(id, snapshots)) continue;
       ::unlink(folders_.record_of(id).c_str());
       post_task(folders_.threads(Pool::trees),
-                [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
+                [folder = folders_.folder_of(id)] { TreeLayer::remove(folder); });
     } else {
       logger(LogModule::cache)
           .warn("{} is damaged, or of a newer waggled; delete it when {} is no longer mounted",
@@ -173,7 +192,7 @@ bool Mounts::restore_previous(const std::string& id, Snapshots& snapshots) {
 void Mounts::remove_previous_trees() {
   for (const std::string& id : table_.take_ended_previous())
     post_task(content_.payload().ordered_workers(),
-              [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
+              [folder = folders_.folder_of(id)] { TreeLayer::remove(folder); });
   if (const std::uint64_t bytes = table_.take_returned_bytes(); bytes > 0)
     start_removal(content_.payload().ordered_workers(), [] { return true; }, bytes);
 }
@@ -187,6 +206,7 @@ void Mounts::start_removal(asio::any_io_executor threads, std::function<bool()> 
 asio::awaitable<void> Mounts::run_removal(asio::any_io_executor threads, std::function<bool()> work,
                                           std::uint64_t bytes) {
   co_await run_blocking(threads, work);
+  remove_layers(content_.payload(), {});
   core_.inventory().disk_deleted(bytes);
   --removal_count_;
   turns_.notify();
@@ -247,7 +267,7 @@ asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshot
   if (all().size() >= VolumeTable::volumes_max)
     co_return Created{"", "this node has the limit of 4096 mounts; see `waggle mount`"};
   // Whoever can guess the id could read the files.
-  std::array<std::byte, volume_id_bytes> random{};
+  std::array<std::byte, VolumeFolders::id_bytes> random{};
   randombytes_buf(random.data(), random.size());
   const std::string id = volume_prefix_ + to_hex(random).substr(volume_prefix_.size());
   table_.add(core_.now(), id, record_for(snapshots, request), snapshots, request.site);
@@ -271,29 +291,29 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   }
   if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile"};
   const std::string other = table_.tree_with_copies(*snapshots.front(), id);
-  const std::function<VolumeTree::Outcome()> job =
-      [tree = folders_.open_tree(id, all().at(id)), foreign, is_new,
-       sibling = other.empty() ? "" : tree_of(other), snapshots, is_for_pod,
-       directory = folders_.directory(), site = all().at(id).site,
-       site_file = folders_.site_file_of(id), folder = folders_.folder_of(id)] {
-        if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
-        if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
-        // Without a spare copy, one damaged file would cost the mount its name and its holds.
-        for (const SnapshotPtr& snapshot : snapshots) {
-          const std::string spare = folder + "/" + snapshot->id();
-          if (::access(spare.c_str(), F_OK) != 0)
-            static_cast<void>(write_file_atomically(spare, snapshot->encode(), 0600));
-        }
-        if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
-        VolumeTree::Outcome built = tree.build(foreign, sibling);
-        const std::string problem =
-            is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
-        if (!problem.empty())
-          logger(LogModule::cache)
-              .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t",
-                    problem);
-        return built;
-      };
+  const std::function<VolumeTree::Outcome()> job = [tree = folders_.open_tree(id, all().at(id)),
+                                                    foreign, is_new, sibling = other, snapshots,
+                                                    is_for_pod, directory = folders_.directory(),
+                                                    site = all().at(id).site,
+                                                    site_file = folders_.site_file_of(id),
+                                                    folder = folders_.folder_of(id)] {
+    if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
+    if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
+    // Without a spare copy, one damaged file would cost the mount its name and its holds.
+    for (const SnapshotPtr& snapshot : snapshots) {
+      const std::string spare = folder + "/" + snapshot->id();
+      if (::access(spare.c_str(), F_OK) != 0)
+        static_cast<void>(write_file_atomically(spare, snapshot->encode(), 0600));
+    }
+    if (is_new) static_cast<void>(write_file_atomically(site_file, site, 0600));
+    VolumeTree::Outcome built = tree.build(foreign, sibling);
+    const std::string problem =
+        is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
+    if (!problem.empty())
+      logger(LogModule::cache)
+          .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t", problem);
+    return built;
+  };
   const asio::any_io_executor executor =
       folders_.threads(all().at(id).record.is_for_copy() ? Pool::copies : Pool::trees);
   const std::uint64_t room = core_.inventory().disk_room_bytes();
@@ -312,8 +332,7 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool 
   }
   // A release during the build may have missed files.
   if (!all().contains(id))
-    post_task(folders_.ordered(),
-              [folder = folders_.folder_of(id)] { VolumeTree::remove(folder); });
+    post_task(folders_.ordered(), [folder = folders_.folder_of(id)] { TreeLayer::remove(folder); });
   // Opened before the release, after which a new file could get the inode. A missing one is dropped
   // here.
   std::map<Digest, cache::BlobHandle> damaged;
@@ -385,19 +404,18 @@ asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
 asio::awaitable<bool> Mounts::lend(std::string id) {
   if (!all().contains(id) || !all().at(id).record.kind.empty()) co_return false;
   table_.set_ready(core_.now(), id);
-  const std::function<bool()> open = [folder = folders_.folder_of(id)] {
-    return ::chmod(folder.c_str(), open_folder_mode) == 0;
+  const std::function<bool()> open = [this, id] {
+    return folders_.set_folder_mode(id, open_folder_mode);
   };
   co_return co_await run_blocking(folders_.ordered(), open);
 }
 
 asio::awaitable<std::string> Mounts::save(std::string id) {
-  const std::function<std::string()> job = [path = folders_.record_of(id),
-                                            folder = folders_.folder_of(id),
+  const std::function<std::string()> job = [this, id, path = folders_.record_of(id),
                                             record = all().at(id).record]() mutable {
     note_boot(record);
-    ::chmod(folder.c_str(),
-            record.kind == "link" || record.user ? open_folder_mode : closed_folder_mode);
+    static_cast<void>(folders_.set_folder_mode(
+        id, record.kind == "link" || record.user ? open_folder_mode : closed_folder_mode));
     const auto written = write_file_atomically(path, record.encode(), 0600);
     return written ? std::string() : "cannot write " + path + ": " + written.error().message();
   };
@@ -423,14 +441,11 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
     ::unlink(record.c_str());
     return true;
   };
-  std::function<bool()> delete_files = [snapshots, ended, store = folders_.store(),
+  std::function<bool()> delete_files = [snapshots, ended, &payload = content_.payload(),
                                         directory = folders_.directory() + "/"] {
-    for (const std::string& folder : ended) VolumeTree::remove(directory + folder);
-    // The files' times give the order of eviction after a restart.
-    for (const SnapshotPtr& snapshot : snapshots) {
-      for (const Digest& blob : snapshot->blobs())
-        static_cast<void>(cache::posix_file_ops().touch(store.blob(blob)));
-    }
+    for (const std::string& folder : ended) TreeLayer::remove(directory + folder);
+    touch_blobs(payload.disks().home(), snapshots);
+    remove_layers(payload, snapshots);
     return true;
   };
   co_await run_blocking(folders_.ordered(), end_record);
@@ -528,9 +543,43 @@ asio::awaitable<void> Mounts::release_ended() {
   }
 }
 
+asio::awaitable<void> Mounts::refresh_overlays() {
+  std::map<std::string, std::string> trees;
+  for (const auto& [id, volume] : all()) trees[id] = tree_of(id);
+  const std::function<std::set<std::string>()> look = [trees] {
+    const std::string table = mirror::own_mount_table();
+    std::set<std::string> ids;
+    for (const auto& [id, tree] : trees) {
+      const auto layers = mirror::TreeLayers::read(tree);
+      if (layers && layers->is_outdated_in(table, tree)) ids.insert(id);
+    }
+    return ids;
+  };
+  const std::set<std::string> found = co_await result_on(folders_.threads(Pool::records), look);
+  std::erase_if(outdated_, [&](const std::string& id) { return !found.contains(id); });
+  for (const std::string& id : found) {
+    if (!all().contains(id) || outdated_.contains(id)) continue;
+    const std::string directory = all().at(id).record.directory;
+    const std::function<Changed()> job = [directory, tree = tree_of(id)] {
+      const auto point = mirror::MountPoint::open(directory, mirror::MountPoint::Parents::existing);
+      const bool is_done = point && point->shows(tree) && point->refresh(tree);
+      return Changed{is_done ? "" : "outdated"};
+    };
+    const Changed changed = co_await change(directory, job);
+    if (changed.problem.empty()) continue;
+    outdated_.insert(id);
+    logger(LogModule::cache)
+        .warn(
+            "the files of {} have changed on the disks, and waggled may not mount; run its `waggle "
+            "mount` command again",
+            loggable(directory));
+  }
+}
+
 asio::awaitable<void> Mounts::run_upkeep() {
   co_await sweep_until(content::no_deadline);
   co_await repairs_.repair_all();
+  if (content_.payload().disks().count() > 1 || !outdated_.empty()) co_await refresh_overlays();
   is_in_upkeep_ = false;
 }
 
@@ -551,6 +600,7 @@ void Mounts::set_readers(const std::string& id) {
 void Mounts::upkeep() {
   table_.touch_unknown_trees(core_.now());
   make_disk_room(1);
+  remove_layers(content_.payload(), {});
   if (!all().empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
 }
 

@@ -40,7 +40,7 @@ class Mounts {
   /// @param core, content  must outlive the object
   /// @param volume_prefix  from volume_prefix_of()
   Mounts(boost::asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
-         const std::string& data_dir, std::string volume_prefix);
+         std::string volume_prefix);
   ~Mounts() = default;
   Mounts(const Mounts&) = delete;
   Mounts& operator=(const Mounts&) = delete;
@@ -85,6 +85,8 @@ class Mounts {
   [[nodiscard]] const VolumeTable& table() const { return table_; }
   [[nodiscard]] const std::string& volume_prefix() const { return volume_prefix_; }
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folders_.tree_of(id); }
+  /// True if the volume must be mounted again to show all its files.
+  [[nodiscard]] bool is_outdated(const std::string& id) const { return outdated_.contains(id); }
   [[nodiscard]] MountRepairs& repairs() { return repairs_; }
 
  private:
@@ -119,6 +121,8 @@ class Mounts {
   boost::asio::awaitable<void> sweep_until(std::chrono::steady_clock::time_point deadline);
   boost::asio::awaitable<void> run_sweeps();
   boost::asio::awaitable<void> release_ended();
+  /// Mounts the volumes again whose layers have changed, where waggled may.
+  boost::asio::awaitable<void> refresh_overlays();
   boost::asio::awaitable<void> run_upkeep();
 
   boost::asio::any_io_executor executor_;
@@ -132,6 +136,7 @@ class Mounts {
   std::set<std::string> changing_;  ///< the same for change(); looks at them do not count
   DirectoryCalls looks_;            ///< belongs to the running sweep
   std::size_t removal_count_ = 0;   ///< running calls of run_removal()
+  std::set<std::string> outdated_;  ///< ids
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   VolumeFolders folders_;  ///< its threads end before `looks_`

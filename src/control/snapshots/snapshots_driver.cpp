@@ -46,10 +46,11 @@ bool close_to_users(const std::string& data_dir) {
       [&data_dir](const char* folder) { return ::chmod((data_dir + folder).c_str(), 0700) == 0; });
 }
 
-Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
+Snapshots::Snapshots(const boost::asio::any_io_executor& disk, const cache::DiskSet& disks,
                      Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups)
     : disk_(strand_of(disk)),
-      directory_(std::move(directory)),
+      disks_(disks),
+      directory_(data_dir() + "/snapshots"),
       inventory_(inventory),
       pins_(pins),
       lookups_(lookups) {}
@@ -60,8 +61,7 @@ SnapshotPtr Snapshots::load_file(const std::string& path) {
   auto snapshot = text ? Snapshot::decode(*text) : std::nullopt;
   if (!snapshot) return nullptr;
   if (needs_upgrade(*snapshot)) {
-    const auto shown =
-        read_stored_manifest(cache::StorePaths(data_dir()), snapshot->files.front().digest);
+    const auto shown = read_stored_manifest(disks_, snapshot->files.front().digest);
     if (shown) snapshot = upgraded(*std::move(snapshot), *shown);
     if (shown) static_cast<void>(write_file_atomically(path, snapshot->encode(), 0600));
   }

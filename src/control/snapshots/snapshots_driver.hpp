@@ -1,6 +1,7 @@
 // This node's snapshots, in memory and under snapshots/, and the names by which peers find them.
 #pragma once
 
+#include "cache/io/disk_set_driver.hpp"
 #include "control/snapshots/snapshot.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -37,10 +38,10 @@ class Snapshots {
     bool is_pinned = false;
   };
 
-  /// @param disk  runs the file operations  @param inventory, pins, lookups  must outlive the
-  /// object
-  Snapshots(const boost::asio::any_io_executor& disk, std::string directory, Inventory& inventory,
-            const cache::PinTable& pins, ClusterLookups& lookups);
+  /// @param disk  runs the file operations  @param disks, inventory, pins, lookups  must outlive
+  /// the object
+  Snapshots(const boost::asio::any_io_executor& disk, const cache::DiskSet& disks,
+            Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups);
 
   /// Blocks.
   void load();
@@ -79,11 +80,12 @@ class Snapshots {
 
  private:
   void mark_superseded();
-  [[nodiscard]] std::string data_dir() const { return directory_.substr(0, directory_.rfind('/')); }
+  [[nodiscard]] const std::string& data_dir() const { return disks_.home().data_dir(); }
   /// Oldest first.
   [[nodiscard]] std::vector<SnapshotPtr> by_age() const;
 
   boost::asio::any_io_executor disk_;
+  const cache::DiskSet& disks_;
   std::string directory_;
   Inventory& inventory_;
   const cache::PinTable& pins_;

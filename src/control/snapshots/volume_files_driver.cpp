@@ -60,7 +60,7 @@ int VolumeFiles::write_text(const std::string& path, std::string_view text) {
 
 std::uint64_t VolumeFiles::inode_of(const Digest& blob) const {
   struct stat status {};
-  return ::stat(store_.blob(blob).c_str(), &status) == 0 ? status.st_ino : 0;
+  return ::stat(disks_->path_of(blob).c_str(), &status) == 0 ? status.st_ino : 0;
 }
 
 int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
@@ -78,8 +78,9 @@ int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
   if (is_marked && !hashes_all_ && !is_copy && file.is_executable != true) return 0;
   const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!opened.is_open()) return errno;
-  if (!mirror::has_hash(opened.get(), {file.path, file.size, file.digest.hex()}, hashing_))
-    return hashing_.is_cancelled() ? ECANCELED : EBADMSG;
+  if (!mirror::has_hash(opened.get(), {file.path, file.size, file.digest.hex()},
+                        {disks_->of(file.digest).data_dir(), is_cancelled_}))
+    return is_cancelled_() ? ECANCELED : EBADMSG;
   const time_t seconds = is_copy ? static_cast<time_t>(file.modified_seconds) : status.st_mtime;
   if (is_marked && seconds == status.st_mtime) return 0;
   const std::array<timespec, 2> marked{{{0, UTIME_OMIT}, {seconds, cache::FileStat::mark_ns}}};
@@ -89,7 +90,7 @@ int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
 
 int VolumeFiles::link_blob(const VolumeFile& file, const std::string& path) const {
   static std::mutex first_link;
-  const std::string blob = store_.blob(file.blob);
+  const std::string blob = disks_->path_of(file.blob);
   const std::lock_guard lock(first_link);
   struct stat status {};
   if (::stat(blob.c_str(), &status) != 0) return errno;
@@ -103,16 +104,16 @@ int VolumeFiles::link_blob(const VolumeFile& file, const std::string& path) cons
 }
 
 int VolumeFiles::copy_blob(const VolumeFile& file, const std::string& path) const {
-  const auto blob = cache::BlobFile::open(cache::posix_file_ops(), store_.blob(file.blob),
+  const auto blob = cache::BlobFile::open(cache::posix_file_ops(), disks_->path_of(file.blob),
                                           cache::BlobFile::Store::own);
   if (!blob) return blob.error() == cache::CacheError::not_found ? EBADMSG : EIO;
   return write_tree_file(path, file, blob->get());
 }
 
 int VolumeFiles::rewrite(const VolumeFile& file, const std::string& path) const {
-  const VolumeFiles strict(store_, true, hashing_.is_cancelled);
+  const VolumeFiles strict(*disks_, true, is_cancelled_);
   if (const int error = strict.verify(file, path); error != EBADMSG) return error;
-  const auto blob = cache::BlobFile::open(cache::posix_file_ops(), store_.blob(file.blob),
+  const auto blob = cache::BlobFile::open(cache::posix_file_ops(), disks_->path_of(file.blob),
                                           cache::BlobFile::Store::own);
   if (!blob) return EBADMSG;
   ::chmod(path.c_str(), mode_of(file) | S_IWUSR);

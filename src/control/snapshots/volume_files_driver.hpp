@@ -1,8 +1,7 @@
 // Puts single files into the tree of a volume, and verifies them. Every call blocks.
 #pragma once
 
-#include "cache/io/store_driver.hpp"
-#include "cache/store_paths.hpp"
+#include "cache/io/disk_set_driver.hpp"
 #include "control/snapshots/volume_layout.hpp"
 #include "trees/file_hasher_driver.hpp"
 
@@ -25,8 +24,8 @@ class VolumeFiles {
   };
 
   /// @param hashes_all  the mark of a verified blob does not count
-  VolumeFiles(const cache::StorePaths& store, bool hashes_all, std::function<bool()> is_cancelled)
-      : store_(store), hashing_{store.root(), std::move(is_cancelled)}, hashes_all_(hashes_all) {}
+  VolumeFiles(const cache::DiskSet& disks, bool hashes_all, std::function<bool()> is_cancelled)
+      : disks_(&disks), is_cancelled_(std::move(is_cancelled)), hashes_all_(hashes_all) {}
 
   [[nodiscard]] Placed place(const VolumeFile& file, const std::string& path,
                              const Sources& sources) const;
@@ -44,8 +43,8 @@ class VolumeFiles {
   [[nodiscard]] int link_blob(const VolumeFile& file, const std::string& path) const;
   [[nodiscard]] int copy_blob(const VolumeFile& file, const std::string& path) const;
 
-  cache::StorePaths store_;
-  mirror::HashOptions hashing_;
+  const cache::DiskSet* disks_;
+  std::function<bool()> is_cancelled_;
   bool hashes_all_;
 };
 

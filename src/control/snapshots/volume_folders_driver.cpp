@@ -1,13 +1,17 @@
 // A tree stops hashing when waggled stops.
 #include "control/snapshots/volume_folders_driver.hpp"
 
+#include "base/text.hpp"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <filesystem>
 
 namespace waggle::node {
 
-VolumeFolders::VolumeFolders(const std::string& data_dir)
-    : store_(data_dir),
-      directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()) {}
+VolumeFolders::VolumeFolders(const cache::DiskSet& disks)
+    : disks_(disks), directory_(volumes_directory_of(disks, cache::home_disk)) {}
 
 VolumeFolders::~VolumeFolders() {
   is_stopping_ = true;
@@ -29,8 +33,31 @@ boost::asio::any_io_executor VolumeFolders::ordered() {
   return ordered_;
 }
 
+bool VolumeFolders::set_folder_mode(const std::string& id, mode_t mode) const {
+  for (cache::DiskId disk = 1; disk < disks_.count(); ++disk) {
+    const std::string folder = volumes_directory_of(disks_, disk) + "/" + id;
+    struct stat status {};
+    if (disks_.access(disk) == cache::DiskSet::Access::write &&
+        ::stat(folder.c_str(), &status) == 0 && (status.st_mode & ACCESSPERMS) != mode)
+      ::chmod(folder.c_str(), mode);
+  }
+  return ::chmod(folder_of(id).c_str(), mode) == 0;
+}
+
+void VolumeFolders::remove_ended_layers(const cache::DiskSet& disks, cache::DiskId disk) {
+  const std::filesystem::path home = volumes_directory_of(disks, cache::home_disk);
+  std::error_code error;
+  for (std::filesystem::directory_iterator folder(volumes_directory_of(disks, disk), error), end;
+       !error && folder != end; folder.increment(error)) {
+    const std::string id = folder->path().filename();
+    if (mirror::is_lower_hex(id, 2 * id_bytes) && ::access((home / id).c_str(), F_OK) != 0 &&
+        errno == ENOENT)
+      TreeLayer::remove(folder->path());
+  }
+}
+
 VolumeTree VolumeFolders::open_tree(const std::string& id, const Volume& volume) const {
-  return {store_, tree_of(id), volume.snapshots, volume.record, sole_reader_of(volume), [this] {
+  return {disks_, id, volume.snapshots, volume.record, sole_reader_of(volume), [this] {
             return is_stopping_.load();
           }};
 }

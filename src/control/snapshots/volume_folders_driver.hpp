@@ -30,14 +30,15 @@ class VolumeFolders {
   /// Long work of one kind does not delay the others. `copies` builds the trees for 0.4.0's `waggle
   /// get`.
   enum class Pool : std::uint8_t { records, trees, copies };
+  static constexpr std::size_t id_bytes = 16;
 
-  explicit VolumeFolders(const std::string& data_dir);
+  /// @param disks  must outlive the object
+  explicit VolumeFolders(const cache::DiskSet& disks);
   /// Waits for running work.
   ~VolumeFolders();
   VolumeFolders(const VolumeFolders&) = delete;
   VolumeFolders& operator=(const VolumeFolders&) = delete;
 
-  [[nodiscard]] const cache::StorePaths& store() const { return store_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
   [[nodiscard]] VolumeTree open_tree(const std::string& id, const Volume& volume) const;
@@ -59,6 +60,11 @@ class VolumeFolders {
     return folder_of(id) + "/damaged-" + blob.hex();
   }
 
+  /// Of the volume's folders on all disks. Blocks. @return false if its own cannot be changed
+  [[nodiscard]] bool set_folder_mode(const std::string& id, mode_t mode) const;
+  /// Deletes the folders on that disk whose volumes have none in the data directory. Blocks.
+  static void remove_ended_layers(const cache::DiskSet& disks, cache::DiskId disk);
+
   /// A pool's threads start with its first use.
   [[nodiscard]] boost::asio::any_io_executor threads(Pool pool);
   /// For the records, which must keep their order.
@@ -67,7 +73,7 @@ class VolumeFolders {
  private:
   static constexpr std::size_t threads_per_pool = 3;
 
-  cache::StorePaths store_;
+  const cache::DiskSet& disks_;
   std::string directory_;
 
   std::atomic<bool> is_stopping_ = false;

@@ -37,8 +37,6 @@ struct VolumeLayout {
   /// As one repository of a Hugging Face cache. @param listing  the snapshot's, if it has one
   void add_repository(const Snapshot& snapshot,
                       const std::optional<mirror::StoredListing>& listing);
-
- private:
   void add_parents(const std::string& path);
 };
 

@@ -1,37 +1,50 @@
-// Directories get mode 0555, so that a symbolic link to the tree is read-only too.
+// A tree that was built without layers never gets any, because a bind mount would show the links.
 #include "control/snapshots/volume_tree_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
-#include "base/io/parallel_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
-#include "base/io/user_ids_driver.hpp"
 #include "control/snapshots/publication.hpp"
-#include "trees/file_names.hpp"
-#include "trees/tree_rights_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+#include "trees/tree_layers_driver.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <filesystem>
-#include <mutex>
-#include <system_error>
-#include <vector>
+#include <ranges>
 
 namespace waggle::node {
 namespace {
 
-constexpr mode_t tree_directory_mode = 0555;
-/// Fewer files are not worth threads.
-constexpr std::size_t files_per_batch = 16;
+using cache::DiskId;
+using cache::home_disk;
+using mirror::TreeLayers;
+
+/// Keeps a mount and a repair from moving the files of one tree at the same time.
+Descriptor lock_folder_of(const std::string& root) {
+  Descriptor folder(
+      ::open(std::filesystem::path(root).parent_path().c_str(), O_RDONLY | O_CLOEXEC));
+  ::flock(folder.get(), LOCK_EX);
+  return folder;
+}
+
+mode_t mode_at(const std::string& path) {
+  struct stat status {};
+  return ::stat(path.c_str(), &status) == 0 ? status.st_mode & ACCESSPERMS : S_IRWXU;
+}
 
 }  // namespace
 
-std::optional<mirror::TreeManifest> read_stored_manifest(const cache::StorePaths& store,
+std::string volumes_directory_of(const cache::DiskSet& disks, DiskId disk) {
+  return (std::filesystem::absolute(disks.at(disk).data_dir()) / "volumes").lexically_normal();
+}
+
+std::optional<mirror::TreeManifest> read_stored_manifest(const cache::DiskSet& disks,
                                                          const Digest& digest) {
-  const auto text = read_file(store.blob(digest), mirror::TreeManifest::bytes_max);
+  const auto text = read_file(disks.path_of(digest), mirror::TreeManifest::bytes_max);
   if (!text || sha256_of(as_bytes(*text)) != digest) return std::nullopt;
   return mirror::TreeManifest::decode(*text);
 }
@@ -41,7 +54,7 @@ VolumeLayout VolumeTree::read_layout() const {
   VolumeLayout layout;
   for (const SnapshotPtr& snapshot : snapshots_) {
     if (Publication::of(*snapshot)) {
-      const auto manifest = read_stored_manifest(store_, snapshot->files.front().digest);
+      const auto manifest = read_stored_manifest(*disks_, snapshot->files.front().digest);
       if (manifest) layout.add_tree(*manifest);
       if (!manifest) layout.problem = "its manifest is damaged; run the command again";
       continue;
@@ -52,7 +65,7 @@ VolumeLayout VolumeTree::read_layout() const {
     }
     std::optional<StoredListing> listing;
     for (const auto& [name, blob] : snapshot->names) {
-      const auto text = read_file(store_.blob(blob.digest), StoredListing::bytes_max);
+      const auto text = read_file(disks_->path_of(blob.digest), StoredListing::bytes_max);
       if (text && sha256_of(as_bytes(*text)) == blob.digest) listing = StoredListing::decode(*text);
       if (listing) break;
     }
@@ -61,209 +74,161 @@ VolumeLayout VolumeTree::read_layout() const {
   return layout;
 }
 
-bool VolumeTree::set_writable(const std::string& directory, bool is_writable) const {
-  mode_t mode = tree_directory_mode;
-  if (directory.empty() && reader_) {
-    const bool needs_acl = mirror::TreeRights{.reader = reader_}.other_reader().has_value();
-    if (needs_acl && !admit_only(root_, *reader_)) return false;
-    mode = needs_acl ? 0550 : 0500;
-  }
-  return ::chmod((root_ + "/" + directory).c_str(), is_writable ? mode | S_IWUSR : mode) == 0;
-}
-
-void VolumeTree::note(Outcome& outcome, const VolumeFile& file, int number) {
-  if (number == 0) return;
-  std::string cause = std::generic_category().message(number);
-  if (number == EBADMSG) cause = "the cached copy is damaged";
-  if (number == EEXIST) cause = "another file or a directory has the same name";
-  if (outcome.problem.empty())
-    outcome.problem = "cannot mount " + mirror::quote_name(file.path) + ": " + cause;
-}
-
-std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>& kept) const {
-  namespace fs = std::filesystem;
-  if (!set_writable("", true)) return {};
-  kept.insert("");
-  std::map<std::string_view, const VolumeFile*> files;
-  for (const VolumeFile& file : layout.files) files[file.path] = &file;
-  const auto is_right = [&](const std::string& name, fs::file_type type) {
-    const std::string path = root_ + "/" + name;
-    if (type == fs::file_type::directory)
-      return layout.directories.contains(name) && set_writable(name, true);
-    std::error_code unread;
-    if (const auto link = layout.links.find(name); link != layout.links.end())
-      return fs::read_symlink(path, unread).native() == link->second;
-    if (type != fs::file_type::regular) return false;
-    if (const auto text = layout.texts.find(name); text != layout.texts.end()) {
-      const auto found = read_file(path, text->second.size() + 1);
-      return found && *found == text->second;
-    }
-    const auto file = files.find(name);
-    if (file == files.end()) return false;
-    const int number = files_.verify(*file->second, path);
-    return number == 0 || number == ECANCELED;
-  };
-  std::vector<std::string> wrong;
+std::optional<DiskId> VolumeTree::present_disk_of(const VolumeFile& file,
+                                                  const std::string& target) const {
   std::error_code error;
-  for (fs::recursive_directory_iterator entry(root_, error), end; !error && entry != end;
-       entry.increment(error)) {
-    const std::string name = entry->path().string().substr(root_.size() + 1);
-    if (is_right(name, entry->symlink_status(error).type())) {
-      kept.insert(name);
-    } else {
-      wrong.push_back(name);
-      entry.disable_recursion_pending();
-    }
+  if (target.empty())
+    return std::filesystem::is_regular_file(root() + "/" + file.path, error)
+               ? std::optional(home_disk)
+               : std::nullopt;
+  for (DiskId disk = 1; disk < disks_->count(); ++disk) {
+    if (disks_->access(disk) != cache::DiskSet::Access::none &&
+        target == root_on(disk, id_) + "/" + file.path &&
+        std::filesystem::is_regular_file(target, error))
+      return disk;
   }
-  for (const std::string& name : wrong) {
-    remove(root_ + "/" + name);
-    if (fs::exists(fs::symlink_status(root_ + "/" + name, error)))
-      return "cannot remove " + mirror::quote_name(name) + ", which another user has added";
-  }
-  return {};
+  return std::nullopt;
 }
 
-VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign,
-                                      const std::string& sibling) const {
-  const VolumeLayout layout = read_layout();
-  if (!layout.problem.empty()) return {layout.problem};
-  std::set<std::string> kept;
-  Outcome outcome{prune(layout, kept)};
-  const VolumeFiles::Sources sources{foreign, sibling, root_ + ".copies"};
-  if (outcome.problem.empty()) outcome = add_missing(layout, kept, sources);
-  remove(sources.scratch);
-  for (const std::string& directory : layout.directories) {
-    if (!set_writable(directory, false) && outcome.problem.empty())
-      outcome.problem =
-          "cannot set the rights of the files: " + std::generic_category().message(errno) +
-          "; a private mount needs POSIX ACLs in node.data_dir, and waggled outside a user "
-          "namespace";
+DiskId VolumeTree::spare_disk() const {
+  std::pair<std::uint64_t, DiskId> best{0, home_disk};
+  for (DiskId disk = 0; disk < disks_->count(); ++disk) {
+    if (!disks_->is_listed(disk) || !is_writable(disk)) continue;
+    if (const auto size = disks_->at(disk).disk_stats())
+      best = std::max(best, {size->free_bytes, disk});
   }
-  const auto is_new_copy = [&kept](const VolumeFile& file) {
-    return file.offset && !kept.contains(file.path);
-  };
-  if (std::ranges::any_of(layout.files, is_new_copy))
-    ::syncfs(Descriptor(::open(root_.c_str(), O_RDONLY | O_CLOEXEC)).get());
-  return outcome;
+  return best.second;
 }
 
-VolumeTree::Outcome VolumeTree::add_missing(const VolumeLayout& layout,
-                                            const std::set<std::string>& kept,
-                                            const VolumeFiles::Sources& sources) const {
-  const auto failure = [](const std::string& path, int number) {
-    return Outcome{"cannot create " + mirror::quote_name(path) + ": " +
-                   std::generic_category().message(number)};
-  };
-  for (const std::string& directory : layout.directories) {
-    const std::string path = root_ + "/" + directory;
-    if (!kept.contains(directory) && ::mkdir(path.c_str(), 0700) != 0) return failure(path, errno);
-  }
-  for (const auto& [name, text] : layout.texts) {
-    if (kept.contains(name)) continue;
-    if (const int number = VolumeFiles::write_text(root_ + "/" + name, text))
-      return failure(name, number);
-  }
-  for (const auto& [name, target] : layout.links) {
-    if (!kept.contains(name) && ::symlink(target.c_str(), (root_ + "/" + name).c_str()) != 0)
-      return failure(name, errno);
-  }
-  Outcome outcome;
-  std::mutex mutex;
-  const auto place = [&](const VolumeFile* file) {
-    const VolumeFiles::Placed placed = files_.place(*file, root_ + "/" + file->path, sources);
-    const std::lock_guard lock(mutex);
-    if (placed.error == EBADMSG) outcome.damaged.emplace(file->blob, placed.blob_inode);
-    outcome.unplanned_bytes += placed.unplanned_bytes;
-    note(outcome, *file, placed.error);
-    return placed.error == 0 || placed.error == EBADMSG;
-  };
-  std::vector<const VolumeFile*> hashed;
-  for (const VolumeFile& file : layout.files) {
-    if (kept.contains(file.path)) continue;
-    const bool is_hashed = file.offset || file.is_executable == true;
-    if (is_hashed) hashed.push_back(&file);
-    if (!is_hashed && !place(&file)) return outcome;
-  }
-  all_in_parallel((hashed.size() + files_per_batch - 1) / files_per_batch, [&](std::size_t batch) {
-    const auto rest = std::span(hashed).subspan(batch * files_per_batch);
-    return std::ranges::all_of(rest.first(std::min(rest.size(), files_per_batch)), place);
-  });
-  return outcome;
-}
-
-std::set<Digest> VolumeTree::damaged_copies(std::set<std::uint64_t>& sound_inodes) const {
-  const VolumeLayout layout = read_layout();
-  std::set<Digest> blobs;
-  for (const VolumeFile& file : layout.files) {
-    const std::string path = root_ + "/" + file.path;
-    struct stat status {};
-    if (file.size == 0 || ::lstat(path.c_str(), &status) != 0 ||
-        sound_inodes.contains(status.st_ino) || status.st_ino == files_.inode_of(file.blob))
+VolumeTree::Parts VolumeTree::split(VolumeLayout layout, const Foreign& foreign,
+                                    const std::set<Digest>& renewed) const {
+  Parts parts;
+  VolumeLayout& home = parts.layouts[home_disk] = std::move(layout);
+  if (!TreeLayers::read(root()) && (disks_->count() == 1 || ::access(root().c_str(), F_OK) == 0))
+    return parts;
+  const DiskId spare = spare_disk();
+  for (VolumeFile& file : std::exchange(home.files, {})) {
+    std::error_code ignored;
+    const std::string target = std::filesystem::read_symlink(root() + "/" + file.path, ignored);
+    auto disk = renewed.contains(file.blob) ? std::nullopt : present_disk_of(file, target);
+    const auto source = disks_->find(file.blob);
+    if (file.size == 0) disk = home_disk;
+    if (!disk && !source && !foreign.contains(file.blob) && !target.empty()) {
+      home.links[file.path] = target;  // until its blob is back
       continue;
-    const int error = files_.verify(file, path);
-    if (error == 0) sound_inodes.insert(status.st_ino);
-    if (error == EBADMSG) blobs.insert(file.blob);
+    }
+    parts.has_new_places = parts.has_new_places || !disk;
+    if (!disk) disk = source && is_writable(*source) ? *source : spare;
+    if (*disk != home_disk) home.links[file.path] = root_on(*disk, id_) + "/" + file.path;
+    parts.layouts[*disk].add_parents(file.path);
+    parts.layouts[*disk].files.push_back(std::move(file));
   }
+  return parts;
+}
+
+void VolumeTree::make_folder_on(DiskId disk) const {
+  const std::string directory = volumes_directory_of(*disks_, disk);
+  const std::string folder = directory + "/" + id_;
+  ::mkdir(directory.c_str(), S_IRWXU);
+  ::chmod(directory.c_str(), S_IRWXU | (mode_at(disks_->home().data_dir()) & (S_IXGRP | S_IXOTH)));
+  ::mkdir(folder.c_str(), S_IRWXU);
+  ::chmod(folder.c_str(), mode_at(volumes_directory_of(*disks_, home_disk) + "/" + id_));
+}
+
+VolumeTree::Outcome VolumeTree::build(const Foreign& foreign, const std::string& sibling) const {
+  VolumeLayout layout = read_layout();
+  if (!layout.problem.empty()) return {layout.problem};
+  const Descriptor lock = disks_->count() > 1 ? lock_folder_of(root()) : Descriptor();
+  return build(split(std::move(layout), foreign, {}), foreign, sibling, {}, false);
+}
+
+VolumeTree::Outcome VolumeTree::build(const Parts& parts, const Foreign& foreign,
+                                      const std::string& sibling, const std::set<Digest>& renewed,
+                                      bool has_changed) const {
+  Outcome all;
+  const auto earlier = TreeLayers::read(root());
+  TreeLayers layers{earlier ? earlier->generation + 1 : 1, {}};
+  // The tree itself comes last, so that its links lead to files.
+  for (const auto& [disk, layout] : parts.layouts | std::views::reverse) {
+    if (disk != home_disk) layers.roots.push_back(root_on(disk, id_));
+    if (!is_writable(disk)) continue;
+    if (disk != home_disk) make_folder_on(disk);
+    Outcome one = layer_on(disk, layout)
+                      .build(foreign, sibling.empty() ? "" : root_on(disk, sibling), renewed);
+    if (all.problem.empty()) all.problem = std::move(one.problem);
+    all.damaged.merge(one.damaged);
+    all.unplanned_bytes += one.unplanned_bytes;
+    all.has_added = all.has_added || one.has_added;
+  }
+  if (earlier ? !has_changed && !all.has_added && earlier->roots == layers.roots
+              : layers.roots.empty())
+    return all;
+  ::mkdir(TreeLayers::filler_of(root()).c_str(), 0555);
+  const auto written = write_file_atomically(TreeLayers::file_of(root()), layers.encode(), 0644);
+  if (!written && all.problem.empty())
+    all.problem = "cannot write " + TreeLayers::file_of(root()) + ": " + written.error().message();
+  return all;
+}
+
+std::set<Digest> VolumeTree::damaged_copies(
+    std::map<DiskId, std::set<std::uint64_t>>& sound_inodes) const {
+  std::set<Digest> blobs;
+  for (const auto& [disk, layout] : split(read_layout(), {}, {}).layouts)
+    blobs.merge(layer_on(disk, layout).damaged_copies(sound_inodes[disk]));
   return blobs;
 }
 
-VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
-  const VolumeLayout layout = read_layout();
-  Outcome outcome{layout.problem};
-  // Other users may enter the volume's folder, but not this one.
-  const std::string folder = root_ + ".new";
-  const std::string staged = folder + "/file";
-  remove(folder);
-  ::mkdir(folder.c_str(), 0700);
-  for (const VolumeFile& file : layout.files) {
-    if (!blobs.contains(file.blob)) continue;
-    if (file.offset && files_.rewrite(file, root_ + "/" + file.path) == 0) continue;
-    const std::string parent = std::filesystem::path(file.path).parent_path();
-    int number = files_.place(file, staged, {{}, "", folder}).error;
-    if (selinux_label_of(root_) == container_label) set_container_label(staged);
-    if (number == 0 && (!set_writable(parent, true) ||
-                        ::rename(staged.c_str(), (root_ + "/" + file.path).c_str()) != 0))
-      number = errno;
-    static_cast<void>(set_writable(parent, false));
-    ::unlink(staged.c_str());
-    note(outcome, file, number);
+VolumeTree::Outcome VolumeTree::repair(const std::set<Digest>& blobs, bool is_overlay) const {
+  const bool has_layers = TreeLayers::read(root()).has_value();
+  if (!has_layers && blobs.empty()) return {};
+  const VolumeLayout whole = read_layout();
+  if (!whole.problem.empty()) return {whole.problem};
+  if (!has_layers)
+    return is_overlay ? layer_on(home_disk, whole).rewrite(blobs)
+                      : layer_on(home_disk, whole).relink(blobs);
+  const Descriptor lock = lock_folder_of(root());
+  const Parts present = split(whole, {}, {});
+  if (blobs.empty() && !present.has_new_places) return {};
+  // A file that is repaired in place is right in every mount at once.
+  std::set<Digest> renewed;
+  for (const auto& [disk, layout] : present.layouts) {
+    if (is_writable(disk)) {
+      renewed.insert_range(layer_on(disk, layout).rewrite(blobs).damaged | std::views::keys);
+      continue;
+    }
+    for (const VolumeFile& file : layout.files) {
+      if (blobs.contains(file.blob) && disks_->find(file.blob) != disk) renewed.insert(file.blob);
+    }
   }
-  remove(folder);
-  return outcome;
-}
-
-VolumeTree::Outcome VolumeTree::rewrite(const std::set<Digest>& blobs) const {
-  const VolumeLayout layout = read_layout();
-  Outcome outcome{layout.problem};
-  for (const VolumeFile& file : layout.files) {
-    if (blobs.contains(file.blob))
-      note(outcome, file, files_.rewrite(file, root_ + "/" + file.path));
-  }
+  // An overlay may also show a disk as it was before it failed.
+  Outcome outcome = build(split(whole, {}, renewed), {}, "", renewed, true);
+  if (selinux_label_of(root()) == container_label) static_cast<void>(label_for_containers());
   return outcome;
 }
 
 std::string VolumeTree::label_for_containers() const {
-  if (selinux_label_of(store_.root()).empty()) return {};
-  bool is_labeled = set_container_label(root_);
-  std::error_code error;
-  for (std::filesystem::recursive_directory_iterator entry(root_, error), end;
-       is_labeled && !error && entry != end; entry.increment(error))
-    is_labeled = set_container_label(entry->path());
-  return is_labeled ? "" : std::generic_category().message(errno);
+  std::string problem;
+  for (DiskId disk = 0; disk < disks_->count() && problem.empty(); ++disk) {
+    if (is_writable(disk)) problem = layer_on(disk, VolumeLayout()).label_for_containers();
+  }
+  return problem;
 }
 
-void VolumeTree::remove(const std::string& root) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  if (fs::is_directory(fs::symlink_status(root, error))) {
-    ::chmod(root.c_str(), 0700);
-    for (fs::recursive_directory_iterator entry(root, error), end; !error && entry != end;
-         entry.increment(error)) {
-      if (!entry->is_symlink(error) && entry->is_directory(error))
-        ::chmod(entry->path().c_str(), 0700);
-    }
+bool VolumeTree::set_readers() const {
+  const VolumeLayout none;
+  const mode_t before = mode_at(root());
+  bool is_set = layer_on(home_disk, none).set_readers();
+  auto layers = TreeLayers::read(root());
+  if (!layers) return is_set;
+  for (DiskId disk = 1; disk < disks_->count(); ++disk) {
+    if (!std::ranges::contains(layers->roots, root_on(disk, id_))) continue;
+    const bool is_done =
+        is_writable(disk) ? layer_on(disk, none).set_readers() : mode_at(root()) == before;
+    is_set = is_set && is_done;
   }
-  fs::remove_all(root, error);
+  if (mode_at(root()) == before) return is_set;
+  ++layers->generation;  // an overlay keeps the mode that its root had
+  return write_file_atomically(TreeLayers::file_of(root()), layers->encode(), 0644) && is_set;
 }
 
 }  // namespace waggle::node

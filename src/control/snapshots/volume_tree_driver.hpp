@@ -1,11 +1,9 @@
-// The directory that a mount shows: hard links to the cache's blobs, which therefore share their
-// bytes and their page cache. Every call blocks.
+// The directory that a mount shows. Hard links cannot cross disks, so a file on another disk lies
+// in a layer there, and the tree has a symbolic link to it. Every call blocks.
+// Design: docs/design/snapshots.md and disks.md.
 #pragma once
 
-#include "cache/io/store_driver.hpp"
-#include "cache/store_paths.hpp"
-#include "control/snapshots/volume_files_driver.hpp"
-#include "control/snapshots/volume_layout.hpp"
+#include "control/snapshots/tree_layer_driver.hpp"
 #include "trees/tree_manifest.hpp"
 
 #include <functional>
@@ -17,69 +15,86 @@
 namespace waggle::node {
 
 /// nullopt if the cache has no sound copy. Blocks.
-[[nodiscard]] std::optional<mirror::TreeManifest> read_stored_manifest(
-    const cache::StorePaths& store, const Digest& digest);
+[[nodiscard]] std::optional<mirror::TreeManifest> read_stored_manifest(const cache::DiskSet& disks,
+                                                                       const Digest& digest);
+
+/// The directory of the volumes' folders on that disk.
+[[nodiscard]] std::string volumes_directory_of(const cache::DiskSet& disks, cache::DiskId disk);
 
 class VolumeTree {
  public:
-  struct Outcome {
-    std::string problem;
-    /// Blobs whose files are wrong or missing, with their inodes or 0. Another job may have
-    /// replaced such a file since.
-    std::map<Digest, std::uint64_t> damaged{};
-    /// Of copies that were made because a blob is linked with another mode.
-    std::uint64_t unplanned_bytes = 0;
-  };
+  using Outcome = TreeLayer::Outcome;
 
+  /// @param disks  must outlive the object
   /// @param record  its layout "hf-cache" needs snapshots of the Hub
   /// @param reader  set: no other user but root and waggled's may enter the tree
   /// @param is_cancelled  asked during long reads
-  VolumeTree(cache::StorePaths store, std::string root, std::vector<SnapshotPtr> snapshots,
+  VolumeTree(const cache::DiskSet& disks, std::string id, std::vector<SnapshotPtr> snapshots,
              const MountRecord& record, std::optional<std::uint32_t> reader,
              std::function<bool()> is_cancelled)
-      : store_(std::move(store)),
-        root_(std::move(root)),
+      : disks_(&disks),
+        id_(std::move(id)),
         snapshots_(std::move(snapshots)),
         is_hub_cache_(record.layout == "hf-cache"),
         reader_(reader),
-        files_(store_, record.is_for_copy(), std::move(is_cancelled)) {}
+        files_(disks, record.is_for_copy(), std::move(is_cancelled)) {}
 
   /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
   /// something has written to since it was verified is verified again. So are all copies and
   /// programs, and all files for 0.4.0's `waggle get`.
   /// @param foreign  the blobs without a file of their own in the cache; they are copied
-  /// @param sibling  empty, or the root of a tree of the same manifest, whose copies it shares
+  /// @param sibling  empty, or the id of a volume of the same manifest, whose copies it shares
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign,
                               const std::string& sibling) const;
   /// The blobs of the copied files whose bytes are wrong.
-  /// @param sound_inodes  are not read, and get those that it has verified
-  [[nodiscard]] std::set<Digest> damaged_copies(std::set<std::uint64_t>& sound_inodes) const;
-  /// Replaces the files of these blobs by the cache's present ones. A copy is repaired in place,
-  /// because other trees share it.
-  [[nodiscard]] Outcome relink(const std::set<Digest>& blobs) const;
-  /// The same, but the files keep their inodes.
-  [[nodiscard]] Outcome rewrite(const std::set<Digest>& blobs) const;
+  /// @param sound_inodes  by disk; are not read, and get those that it has verified
+  [[nodiscard]] std::set<Digest> damaged_copies(
+      std::map<cache::DiskId, std::set<std::uint64_t>>& sound_inodes) const;
+  /// Gives the files of these blobs the cache's present bytes, and finds a new place for the files
+  /// whose layers are gone.
+  /// @param is_overlay  it would go on showing a file that was replaced below it
+  [[nodiscard]] Outcome repair(const std::set<Digest>& blobs, bool is_overlay) const;
   /// Lets containers read the tree, if the cache has SELinux labels. @return the problem, or empty
   [[nodiscard]] std::string label_for_containers() const;
-  static void remove(const std::string& root);
-
-  /// Only sets the rights of the root.
-  [[nodiscard]] bool set_readers() const { return set_writable("", false); }
+  /// Only sets the rights of the roots.
+  [[nodiscard]] bool set_readers() const;
 
  private:
-  [[nodiscard]] VolumeLayout read_layout() const;
-  /// @param directory  below the root; empty: the root  @return false, with errno set
-  [[nodiscard]] bool set_writable(const std::string& directory, bool is_writable) const;
-  /// Removes all that does not belong into the tree, and makes its directories writable.
-  /// @param kept  gets the paths below the root that are left
-  /// @return the problem, or empty
-  [[nodiscard]] std::string prune(const VolumeLayout& layout, std::set<std::string>& kept) const;
-  [[nodiscard]] Outcome add_missing(const VolumeLayout& layout, const std::set<std::string>& kept,
-                                    const VolumeFiles::Sources& sources) const;
-  static void note(Outcome& outcome, const VolumeFile& file, int number);
+  /// What belongs on each disk.
+  struct Parts {
+    std::map<cache::DiskId, VolumeLayout> layouts;
+    bool has_new_places = false;
+  };
+  using Foreign = std::map<Digest, cache::BlobHandle>;
 
-  cache::StorePaths store_;
-  std::string root_;
+  [[nodiscard]] std::string root_on(cache::DiskId disk, const std::string& id) const {
+    return volumes_directory_of(*disks_, disk) + "/" + id + "/tree";
+  }
+  [[nodiscard]] std::string root() const { return root_on(cache::home_disk, id_); }
+  [[nodiscard]] TreeLayer layer_on(cache::DiskId disk, const VolumeLayout& layout) const {
+    return {root_on(disk, id_), layout, files_, reader_};
+  }
+  [[nodiscard]] bool is_writable(cache::DiskId disk) const {
+    return disk == cache::home_disk || disks_->access(disk) == cache::DiskSet::Access::write;
+  }
+  [[nodiscard]] VolumeLayout read_layout() const;
+  /// A file stays where it is, unless its blob is among `renewed`.
+  [[nodiscard]] Parts split(VolumeLayout layout, const Foreign& foreign,
+                            const std::set<Digest>& renewed) const;
+  /// The readable disk whose layer has the file.
+  /// @param target  of the tree's link; empty if the tree has none there
+  [[nodiscard]] std::optional<cache::DiskId> present_disk_of(const VolumeFile& file,
+                                                             const std::string& target) const;
+  /// For copies of blobs that cannot be linked: the writable disk with the most free space.
+  [[nodiscard]] cache::DiskId spare_disk() const;
+  [[nodiscard]] Outcome build(const Parts& parts, const Foreign& foreign,
+                              const std::string& sibling, const std::set<Digest>& renewed,
+                              bool has_changed) const;
+  /// Makes the volume's folder on another disk, no more open than the one in the data directory.
+  void make_folder_on(cache::DiskId disk) const;
+
+  const cache::DiskSet* disks_;
+  std::string id_;
   std::vector<SnapshotPtr> snapshots_;
   bool is_hub_cache_;
   std::optional<std::uint32_t> reader_;

@@ -16,12 +16,12 @@ namespace waggle::node {
 namespace {
 
 /// For the end of a commit. One that ends after a hang has still made a blob.
-std::function<void(bool)> list_then(CoreLoop& core, content::Piece piece,
+std::function<void(bool)> list_then(CoreLoop& core, content::Piece piece, cache::DiskId disk,
                                     std::function<void(bool)> finish) {
-  return [&core, piece, finish = std::move(finish)](bool is_stored) {
+  return [&core, piece, disk, finish = std::move(finish)](bool is_stored) {
     const cache::CopyEntry* listed = core.inventory().catalog().find_blob(piece.digest);
     if (is_stored && (listed == nullptr || listed->size != piece.size)) {
-      core.inventory().content_found(core.now(), piece.digest, piece.size, core.now());
+      core.inventory().content_found(core.now(), piece.digest, piece.size, core.now(), false, disk);
       core.pump();
     }
     finish(is_stored);
@@ -41,28 +41,31 @@ class CacheWriters::Writer final : public content::BlobWriter {
     *alive_ = false;
     // Deleting a large file takes time.
     if (!has_begun_) return;
-    post_task(owner_.payload_.workers(), [file = std::move(file_)] {});
+    post_task(owner_.payload_.workers(*disk_), [file = std::move(file_)] {});
   }
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
 
   void expect(std::uint64_t size) override {
     const Inventory& inventory = owner_.core_.inventory();
-    can_fit_ = inventory.space_of(std::min(size, limits::blob_bytes_max)) <= inventory.room_bytes();
+    can_fit_ =
+        inventory.space_of(std::min(size, limits::blob_bytes_max)) <= inventory.blob_room_bytes();
+    expected_size_ = std::min(size, limits::blob_bytes_max);
   }
 
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
-    uncommitted_.add(owner_.core_.inventory().add_uncommitted(block->size()));
+    const cache::DiskId disk = choose_disk();
+    uncommitted_.add(owner_.core_.inventory().add_uncommitted(block->size(), disk));
     if (kind_ != cache::CopyKind::ordinary)
       segment_bytes_.add(owner_.open_segment_bytes_.take(block->size()));
     CoreLoop& core = owner_.core_;
     const std::uint64_t evictions = core.inventory().eviction_count();
     const bool has_room =
-        can_fit_ &&
-        core.inventory().make_room_to_write(
-            core.now(), 0, kind_, owner_.open_segment_bytes_.count() - segment_bytes_.count());
+        can_fit_ && core.inventory().make_room_to_write(
+                        core.now(), 0, kind_,
+                        owner_.open_segment_bytes_.count() - segment_bytes_.count(), disk);
     core.pump();
-    auto finish = owner_.payload_.write_waits().guard<bool>(
+    auto finish = owner_.payload_.write_waits(disk).guard<bool>(
         [this, alive = alive_, done = std::move(done)](bool is_written) {
           if (!*alive) return;
           if (!is_written) {
@@ -79,14 +82,14 @@ class CacheWriters::Writer final : public content::BlobWriter {
     };
     if (!has_room) return report(false);
     has_begun_ = true;
-    auto job = [&payload = owner_.payload_, &store = owner_.store_,
+    auto job = [&payload = owner_.payload_, &store = owner_.payload_.disks().at(disk),
                 write = std::make_shared<BlockWrite>(
                     file_, std::move(block), std::exchange(hints_, {}), std::move(report))] {
       write->run(store, payload);
     };
     // On a full disk, the evicted files must be gone first.
     const bool has_evicted = core.inventory().eviction_count() != evictions;
-    post_task(has_evicted ? owner_.payload_.ordered_workers() : owner_.payload_.workers(),
+    post_task(has_evicted ? owner_.payload_.ordered_workers(disk) : owner_.payload_.workers(disk),
               std::move(job));
   }
 
@@ -102,20 +105,31 @@ class CacheWriters::Writer final : public content::BlobWriter {
   void async_commit(content::Callback<content::Piece> done) override {
     hold_ = owner_.core_.inventory().keep(written_.digest, hold_kind_);
     owner_.core_.inventory().expect_kind(written_.digest, kind_);
-    auto finish = owner_.payload_.write_waits().guard<bool>(
+    const cache::DiskId disk = choose_disk();
+    auto finish = owner_.payload_.write_waits(disk).guard<bool>(
         [this, alive = alive_, piece = written_, done = std::move(done)](bool is_stored) {
           if (!*alive) return;
           uncommitted_ = {};
+          load_ = {};
           if (!is_stored && piece.size > 0) return done(mirror::MirrorError::not_stored);
           done(piece);
         },
         false);
-    if (!owner_.core_.inventory().disk().is_writable())
+    if (!owner_.core_.inventory().disks().takes_blobs(disk))
       return post_task(owner_.executor_, [finish] { finish(false); });
-    owner_.payload_.commit_new(file_->blob, list_then(owner_.core_, written_, std::move(finish)));
+    owner_.payload_.commit_new(file_->blob,
+                               list_then(owner_.core_, written_, disk, std::move(finish)));
   }
 
  private:
+  /// The first call chooses.
+  cache::DiskId choose_disk() {
+    if (disk_) return *disk_;
+    disk_ = owner_.core_.inventory().choose_disk(expected_size_);
+    load_ = owner_.core_.inventory().add_writer(*disk_);
+    return *disk_;
+  }
+
   /// Belongs to a worker while a write is running.
   struct OpenFile {
     std::shared_ptr<cache::NewBlob> blob;
@@ -166,7 +180,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
       }
       is_written_ = file_->write(*block_);
       if (!is_written_ || !file_->blob->needs_write_back()) return end_half();
-      post_task(payload.committers(), [self] {
+      post_task(payload.committers(store.disk()), [self] {
         self->is_written_ = self->file_->blob->write_back().has_value();
         self->end_half();
       });
@@ -213,7 +227,9 @@ class CacheWriters::Writer final : public content::BlobWriter {
   content::Piece written_{sha256_of({}), 0};
   std::vector<Midstate> hints_;
   int descriptor_ = -1;
-  Tally::Share uncommitted_, segment_bytes_;
+  std::optional<std::uint64_t> expected_size_;
+  std::optional<cache::DiskId> disk_;
+  Tally::Share uncommitted_, segment_bytes_, load_;
   Inventory::Hold hold_;
   bool has_begun_ = false;
   bool can_fit_ = true;  ///< if not, it fails before it evicts anything
@@ -221,8 +237,8 @@ class CacheWriters::Writer final : public content::BlobWriter {
 };
 
 CacheWriters::CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core,
-                           PayloadDriver& payload, cache::StoreDriver& store)
-    : executor_(std::move(executor)), core_(core), payload_(payload), store_(store) {}
+                           PayloadDriver& payload)
+    : executor_(std::move(executor)), core_(core), payload_(payload) {}
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create(Observer observer) {
   return std::make_unique<Writer>(*this, std::move(observer), cache::Hold::writer);
@@ -232,22 +248,25 @@ void CacheWriters::store_copy(const Digest& digest, std::shared_ptr<const Bytes>
                               std::function<void()> done) {
   const content::Piece piece{digest, bytes->size()};
   Inventory& inventory = core_.inventory();
+  const cache::DiskId disk = inventory.choose_disk(piece.size);
   const bool has_room =
       inventory.make_room_to_write(core_.now(), piece.size, cache::CopyKind::ordinary,
-                                   open_segment_bytes_.count()) ||
+                                   open_segment_bytes_.count(), disk) ||
       inventory.may_overdraw(digest);
   core_.pump();
-  if (!has_room || !inventory.disk().is_writable()) return post_task(executor_, std::move(done));
+  if (!has_room || !inventory.disks().takes_blobs(disk))
+    return post_task(executor_, std::move(done));
   const auto taken = std::make_shared<std::pair<Tally::Share, Inventory::Hold>>(
-      inventory.add_uncommitted(piece.size), inventory.keep(digest));
+      inventory.add_uncommitted(piece.size, disk), inventory.keep(digest));
   inventory.expect_kind(digest, cache::CopyKind::ordinary);
-  auto finish = payload_.write_waits().guard<bool>(
+  auto finish = payload_.write_waits(disk).guard<bool>(
       [taken, done = std::move(done)](bool /*is_stored*/) {
         *taken = {};  // now, because a worker that hangs keeps this callback
         done();
       },
       false);
-  payload_.store_copy(digest, std::move(bytes), list_then(core_, piece, std::move(finish)));
+  payload_.store_copy(digest, std::move(bytes), list_then(core_, piece, disk, std::move(finish)),
+                      disk);
 }
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create_of_kind(cache::CopyKind kind) {

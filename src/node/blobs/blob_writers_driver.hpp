@@ -11,10 +11,6 @@
 #include <functional>
 #include <memory>
 
-namespace waggle::cache {
-class StoreDriver;
-}
-
 namespace waggle::node {
 
 class CoreLoop;
@@ -23,9 +19,8 @@ class PayloadDriver;
 /// All calls on the executor's thread.
 class CacheWriters final : public content::BlobWriters {
  public:
-  /// @param core, payload, store  must outlive the object
-  CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core, PayloadDriver& payload,
-               cache::StoreDriver& store);
+  /// @param core, payload  must outlive the object
+  CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core, PayloadDriver& payload);
 
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create(Observer observer) override;
   /// A writer of an object's piece. The blob is a replica while the writer lives, and is deleted
@@ -52,7 +47,6 @@ class CacheWriters final : public content::BlobWriters {
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   PayloadDriver& payload_;
-  cache::StoreDriver& store_;
   DatasetWriters datasets_{*this};
   Tally open_segment_bytes_;  ///< of the writers that are not ordinary, also committed
 };

@@ -105,7 +105,7 @@ FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
       download_(std::move(download)),
       input_(std::move(input)),
       buffers_(strand_, payload.calculators(), memory),
-      budget_(memory) {}
+      budget_(memory, payload.disks().count()) {}
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
   if (head && (head->paused || head->is_counted)) return;
@@ -544,7 +544,7 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
   do {
     if (awaits_hash(*fetch)) co_await wait_for_hash(fetch);
     std::uint64_t size = run_bytes(*fetch);
-    if (!budget_.try_begin(fetch->memory, size)) {
+    if (!try_reserve(*fetch, size)) {
       size = fetch->layout.chunk_size(fetch->layout.chunk_at(fetch->at));
       if (!co_await reserve(fetch, size)) break;
     }
@@ -603,9 +603,16 @@ std::uint64_t FetchDriver::run_bytes(const Fetch& fetch) const {
   return std::clamp(std::bit_ceil(soon), chunk, most);
 }
 
+bool FetchDriver::try_reserve(Fetch& fetch, std::uint64_t bytes) {
+  ChunkBudget::Use& use = fetch.memory;
+  if (use.filling.count() + use.storing.count() == 0)
+    use.disk = payload_.disk_of(fetch.command.swarm);
+  return budget_.try_begin(use, bytes);
+}
+
 asio::awaitable<bool> FetchDriver::reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes) {
   // Those that wait do not fit, so no fetch overtakes one with a chunk of the same size.
-  if (budget_.try_begin(fetch->memory, bytes)) co_return true;
+  if (try_reserve(*fetch, bytes)) co_return true;
   fetch->awaited_bytes = bytes;
   waiting_.push_back(fetch);
   const auto is_admitted = [&fetch] { return fetch->awaited_bytes == 0; };

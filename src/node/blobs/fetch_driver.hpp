@@ -138,6 +138,7 @@ class FetchDriver {
   [[nodiscard]] std::uint64_t run_bytes(const Fetch& fetch) const;
   /// Waits until the budget has room for a chunk. @return false if the fetch has to end
   boost::asio::awaitable<bool> reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes);
+  [[nodiscard]] bool try_reserve(Fetch& fetch, std::uint64_t bytes);
   void admit_waiting();
   /// Reads the run, and delivers its chunks as they become complete. nullopt: it is complete.
   boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_run(std::shared_ptr<Fetch> fetch,

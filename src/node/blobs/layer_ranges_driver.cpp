@@ -107,7 +107,7 @@ LayerRanges::Choice LayerRanges::choose(TimePoint now, const content::BlobRef& b
       layout.chunk_count() == 1 || is_layer_scan(run, part->last + 1) ||
       (is_near(part->first) && is_near(part->last));
   choice.has_room = swarm || layout.chunk_count() == 1 ||
-                    (layout.size() <= inventory.room_bytes() &&
+                    (layout.size() <= inventory.blob_room_bytes() &&
                      (partial != nullptr || has_idle_room(now, layer, layout.size())));
   choice.uses_records = !choice.has_room || !suits_chunks || deps_.records.has(name, *part);
   const std::uint64_t ahead_last =

@@ -57,7 +57,7 @@ void LocalBlobs::prepare_open(const Digest& digest, std::function<void()> then) 
       [alive = alive_, then = std::move(then)](const Result<cache::BlobHandle>&) {
         if (*alive) then();
       },
-      cache::CacheError::hung);
+      cache::CacheError::hung, deps_.payload.disk_of(digest));
 }
 
 boost::asio::awaitable<cache::BlobHandle> LocalBlobs::open_later(Digest digest) {
@@ -104,6 +104,12 @@ void LocalBlobs::report_corrupt(const Digest& digest, const cache::BlobFile& fil
   if (const auto& slice = file.slice())
     return discard(slice->whole, cache::BlobFile::Store::own, "is corrupt");
   discard(digest, file.store(), "is corrupt");
+}
+
+void LocalBlobs::report_lost(const Digest& digest) {
+  deps_.payload.forget_blob(digest);
+  if (replica_lost_ && deps_.inventory.may_be_replica(digest)) replica_lost_(digest);
+  if (mounted_lost_ && deps_.inventory.holds().is_mounted(digest)) mounted_lost_(digest);
 }
 
 void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
@@ -174,7 +180,8 @@ std::vector<LocalBlobs::Expected> LocalBlobs::next_to_sweep() {
   std::vector<Expected> blobs;
   auto copy = copies.lower_bound(swept_until_);
   for (; copy != copies.end() && blobs.size() < sweep_blobs_max; ++copy) {
-    if (!copy->first.origin) blobs.push_back({copy->first.digest, copy->second.size});
+    if (!copy->first.origin)
+      blobs.push_back({copy->first.digest, copy->second.size, copy->second.disk});
   }
   swept_until_ = copy == copies.end() ? cache::CopyKey{} : copy->first;
   return blobs;
@@ -183,11 +190,6 @@ std::vector<LocalBlobs::Expected> LocalBlobs::next_to_sweep() {
 void LocalBlobs::sweep(std::function<void()> done) {
   if (done) sweep_waiters_.push_back(std::move(done));
   if (std::exchange(is_sweeping_, true)) return;
-  const auto find_damaged = [&store = deps_.store, blobs = next_to_sweep()]() mutable {
-    std::erase_if(blobs,
-                  [&store](const Expected& blob) { return store.holds(blob.digest, blob.size); });
-    return std::move(blobs);
-  };
   const auto discard_damaged = [this, alive = alive_, waiters = std::exchange(sweep_waiters_, {})](
                                    const std::vector<Expected>& damaged) {
     if (!*alive) return;
@@ -198,12 +200,34 @@ void LocalBlobs::sweep(std::function<void()> done) {
     if (deps_.inventory.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
     for (const auto& waiter : waiters) waiter();
   };
-  deps_.payload.read_disk<std::vector<Expected>>(find_damaged, discard_damaged, {});
-  if (!deps_.inventory.disk().is_writable()) return;
-  post_task(deps_.payload.committers(), [&store = deps_.store] {
-    (void)store.restore_layout();  // a failure shows when the next blob is stored
-    store.limit_sidecars();
-  });
+  find_damaged(next_to_sweep(), discard_damaged);
+  for (cache::DiskId disk = 0; disk < deps_.inventory.disks().count(); ++disk) {
+    if (!deps_.inventory.disks().status_of(disk).is_writable()) continue;
+    post_task(deps_.payload.committers(disk), [&store = deps_.payload.disks().at(disk)] {
+      (void)store.restore_layout();  // a failure shows when the next blob is stored
+      store.limit_sidecars();
+    });
+  }
+}
+
+void LocalBlobs::find_damaged(const std::vector<Expected>& blobs,
+                              const std::function<void(const std::vector<Expected>&)>& done) {
+  const cache::DiskSet& disks = deps_.payload.disks();
+  std::vector<std::vector<Expected>> by_disk(disks.count());
+  for (const Expected& blob : blobs) by_disk[blob.disk].push_back(blob);
+  const auto found = std::make_shared<std::pair<std::vector<Expected>, std::size_t>>();
+  const auto collect = [found, done, count = disks.count()](const std::vector<Expected>& damaged) {
+    found->first.insert(found->first.end(), damaged.begin(), damaged.end());
+    if (++found->second == count) done(found->first);
+  };
+  for (cache::DiskId disk = 0; disk < disks.count(); ++disk) {
+    const auto look = [&store = disks.at(disk), own = std::move(by_disk[disk])]() mutable {
+      std::erase_if(own,
+                    [&store](const Expected& blob) { return store.holds(blob.digest, blob.size); });
+      return std::move(own);
+    };
+    deps_.payload.read_disk<std::vector<Expected>>(look, collect, {}, disk);
+  }
 }
 
 }  // namespace waggle::node

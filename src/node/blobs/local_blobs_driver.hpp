@@ -31,7 +31,6 @@ class LocalBlobs {
   struct Deps {
     Inventory& inventory;
     PayloadDriver& payload;
-    cache::StoreDriver& store;
     ops::Metrics& metrics;
     /// Runs an input of the inventory and carries out its commands.
     std::function<void(const std::function<void(TimePoint)>&)> input;
@@ -59,6 +58,8 @@ class LocalBlobs {
   /// The content of `file` does not match the digest. A copy that has replaced the file since
   /// stays.
   void report_corrupt(const Digest& digest, const cache::BlobFile& file);
+  /// The blob has left the catalog with its disk.
+  void report_lost(const Digest& digest);
   /// Calls `done` with whether this chunk may be sent to a peer; at once if it was checked lately
   /// and is in memory.
   void check_chunk(const Digest& digest, ChunkIndex chunk, const std::function<void(bool)>& done);
@@ -77,6 +78,7 @@ class LocalBlobs {
   struct Expected {
     Digest digest;
     std::uint64_t size = 0;
+    cache::DiskId disk = cache::home_disk;
   };
   void discard(const Digest& digest, cache::BlobFile::Store store, std::string_view problem);
   /// Brings a chunk into the page cache, because a session reads it on its own thread.
@@ -86,6 +88,9 @@ class LocalBlobs {
     return deps_.inventory.disk().reads == DiskState::hung;
   }
   [[nodiscard]] std::vector<Expected> next_to_sweep();
+  /// Has each disk's readers look at its own files. @param done  gets those that are wrong
+  void find_damaged(const std::vector<Expected>& blobs,
+                    const std::function<void(const std::vector<Expected>&)>& done);
 
   boost::asio::any_io_executor strand_;
   Deps deps_;

@@ -6,11 +6,11 @@
 #include "base/io/page_cache_driver.hpp"
 #include "base/limits.hpp"
 #include "cache/io/new_blob_driver.hpp"
-#include "http/open_files_driver.hpp"
 #include "transfer/swarm/transient.hpp"
 #include "transfer/verify/link_hashes.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <type_traits>
 #include <utility>
 
@@ -77,8 +77,9 @@ struct ChunkCheck {
 
 /// One chunk against its links; all of the blob when they are lost. @param known  those links;
 /// null: they are read
-ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const cache::BlobFile& blob,
-                       ChunkIndex chunk, std::shared_ptr<const std::vector<Midstate>> known,
+ChunkCheck check_chunk(const cache::DiskSet& store, const Digest& digest,
+                       const cache::BlobFile& blob, ChunkIndex chunk,
+                       std::shared_ptr<const std::vector<Midstate>> known,
                        const std::function<void(cache::MidstateList)>& keep) {
   const BlobLayout layout(blob.size());
   ChunkCheck result;
@@ -109,39 +110,49 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
 
 }  // namespace
 
-PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& store,
-                             std::size_t threads, BlobOpener other_store, CoreBatch batch)
+PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::DiskSet& disks,
+                             std::size_t threads, BlobOpener other_store, const CoreBatch& batch)
     : strand_(std::move(strand)),
-      store_(store),
+      disks_(disks),
       other_store_(std::move(other_store)),
-      backlog_(mirror::open_files_max),
       checks_ahead_max_(2 * threads),
-      readers_(std::max<std::size_t>(1, threads)),
-      calculators_(std::max<std::size_t>(1, threads)),
-      pool_(std::max<std::size_t>(1, threads)),
-      committers_(std::max<std::size_t>(1, threads)),
-      lifecycle_(strand_of(pool_.get_executor())),
-      chunks_({strand_, workers(), calculators(), committers()}, store, std::move(batch)) {}
+      calculators_(std::max<std::size_t>(1, threads)) {
+  for (DiskId disk = 0; disk < disks.count(); ++disk)
+    workers_.push_back(std::make_unique<DiskWorkers>(strand_, calculators(), disks.at(disk),
+                                                     disks.count(),
+                                                     std::max<std::size_t>(1, threads), batch));
+}
 
 PayloadDriver::~PayloadDriver() {
   *alive_ = false;
-  readers_.join();
+  for (const auto& disk : workers_) disk->readers.join();
   calculators_.join();
-  pool_.join();
-  committers_.join();  // last, because the other jobs hand work to them
+  for (const auto& disk : workers_) disk->writers.join();
+  for (const auto& disk : workers_) disk->committers.join();  // last: the others hand work to them
 }
 
-void PayloadDriver::disk_changed(const DiskStatus& status) {
-  is_writable_ = status.is_writable();
-  are_reads_hung_ = status.reads == DiskState::hung;
-  if (are_reads_hung_) read_waits_.fail_all();
-  if (status.state == DiskState::hung) write_waits_.fail_all();
+void PayloadDriver::disk_changed(const DiskStatus& status, DiskId disk) {
+  using Access = cache::DiskSet::Access;
+  const bool is_gone = disks_.count() > 1 && !status.is_readable();
+  const Access access = status.is_writable() ? Access::write : Access::read;
+  disks_.set_access(disk, is_gone ? Access::none : access);
+  if (is_gone) disks_.forget_disk(disk);
+  on(disk).are_reads_hung = status.reads == DiskState::hung;
+  if (on(disk).are_reads_hung) on(disk).read_waits.fail_all();
+  if (status.state == DiskState::hung || is_gone) on(disk).write_waits.fail_all();
+}
+
+PayloadDriver::DiskId PayloadDriver::disk_of(const Digest& digest) const {
+  if (const auto disk = disks_.find(digest)) return *disk;
+  const auto slice = slice_of(digest);
+  return slice ? disks_.of(slice->whole).disk() : cache::home_disk;
 }
 
 void PayloadDriver::keep_midstates(cache::MidstateList list) {
-  if (!is_writable_) return;
-  post_task(committers_,
-            [&store = store_, list = std::move(list)] { (void)store.write_midstates(list); });
+  cache::StoreDriver& store = disks_.of(list.digest);
+  if (disks_.access(store.disk()) != cache::DiskSet::Access::write) return;
+  post_task(committers(store.disk()),
+            [&store, list = std::move(list)] { (void)store.write_midstates(list); });
 }
 
 template <typename Done>
@@ -165,13 +176,14 @@ void PayloadDriver::run_on(const Executor& executor, Job job, Done done) {
   });
 }
 
-void PayloadDriver::create_blob(const transfer::CreateBlob& command, Created done) {
+void PayloadDriver::create_blob(const transfer::CreateBlob& command, Created done, DiskId disk) {
   const auto open = std::make_shared<Open>();
+  open->disk = disk;
   open->layout = BlobLayout(command.size);
   open_[command.swarm] = open;
   open->is_in_memory = transfer::is_transient(command.key);
   if (open->is_in_memory) return begin_partial(command, open, std::move(done));
-  backlog_.admit(command.swarm, [this, command, open, done = std::move(done)] {
+  on(disk).backlog.admit(command.swarm, [this, command, open, done = std::move(done)] {
     begin_partial(command, open, done);
   });
 }
@@ -179,8 +191,8 @@ void PayloadDriver::create_blob(const transfer::CreateBlob& command, Created don
 void PayloadDriver::begin_partial(const transfer::CreateBlob& command,
                                   const std::shared_ptr<Open>& open, Created done) {
   run_on(
-      open->is_in_memory ? calculators() : lifecycle_,
-      [&store = store_, open, key = command.key, size = command.size,
+      open->is_in_memory ? calculators() : ordered_workers(open->disk),
+      [&store = disks_.at(open->disk), open, key = command.key, size = command.size,
        is_temporary = command.is_temporary] {
         if (open->is_in_memory)
           return cache::Partial::in_memory(key.digest, size,
@@ -264,7 +276,7 @@ void PayloadDriver::verify_chunk(
       while_open(command.swarm, [done = std::move(done)](transfer::CheckedChunk checked) {
         done(checked.verdict, std::move(checked.blocks));
       });
-  chunks_.verify(partial, command, taken, std::move(verified));
+  on(partial->disk()).chunks.verify(partial, command, taken, std::move(verified));
 }
 
 void PayloadDriver::hash_links(const transfer::HashLink& command,
@@ -285,9 +297,10 @@ void PayloadDriver::hash_links(const transfer::HashLink& command,
 void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
                                 std::function<void(bool)> done) {
   const auto partial = this->partial(command.swarm);
-  backlog_.commit_began();
+  const DiskId disk = disk_of(partial);
+  on(disk).backlog.commit_began();
   const Digest digest = command.digest.value_or(partial ? partial->digest() : Digest());
-  auto commit = [&store = store_, partial, digest,
+  auto commit = [&store = disks_.at(disk), partial, digest,
                  midstates = command.midstates]() -> std::optional<cache::FileStamp> {
     if (!partial) return std::nullopt;
     const auto committed =
@@ -296,13 +309,16 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
             : store.commit(partial, midstates);
     return committed ? std::optional(stamp_of(partial->fd())) : std::nullopt;
   };
-  auto ended = [this, done = std::move(done)](bool is_stored) {
-    backlog_.commit_ended();
+  // Another disk can take the blob. With only one, it is served from the partial meanwhile.
+  if (disks_.count() > 1) done = write_waits(disk).guard(std::move(done), false);
+  auto ended = [this, disk, done = std::move(done)](bool is_stored) {
+    on(disk).backlog.commit_ended();
     done(is_stored);
   };
-  // Any other file was created after the removals of its digest.
-  if (command.digest) return commit_after_removals(digest, std::move(commit), std::move(ended));
-  run_on(committers_.get_executor(), std::move(commit),
+  // On an only disk, any other file was created after the removals of its digest.
+  if (command.digest || disks_.count() > 1)
+    return commit_after_removals(digest, disk, std::move(commit), std::move(ended));
+  run_on(committers(), std::move(commit),
          [this, digest, ended = std::move(ended)](const std::optional<cache::FileStamp>& stamp) {
            if (stamp)
              checked_.checked_all(steady_now(), digest, *stamp,
@@ -311,35 +327,43 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
          });
 }
 
-void PayloadDriver::commit_after_removals(const Digest& digest,
+void PayloadDriver::commit_after_removals(const Digest& digest, DiskId disk,
                                           std::function<std::optional<cache::FileStamp>()> commit,
                                           std::function<void(bool)> done) {
-  auto committed = [this, digest,
+  auto committed = [this, digest, disk, running = committing_.emplace(digest, disk),
                     done = std::move(done)](const std::optional<cache::FileStamp>& stamp) {
-    if (stamp) {
-      served_.erase(digest);
-      checked_.checked_all(steady_now(), digest, *stamp, BlobLayout(stamp->size).chunk_count());
+    committing_.erase(running);
+    if (!stamp || disks_.access(disk) == cache::DiskSet::Access::none) return done(false);
+    served_.erase(digest);
+    checked_.checked_all(steady_now(), digest, *stamp, BlobLayout(stamp->size).chunk_count());
+    // The new file is verified, so it replaces any other.
+    if (const auto before = disks_.place(digest, disk)) {
+      remove_surplus(digest, *before);
+      if (moved_) moved_(digest, disk);
     }
-    done(stamp.has_value());
+    done(true);
   };
-  post_task(lifecycle_, [this, commit = std::move(commit), committed = std::move(committed)] {
-    run_on(committers_.get_executor(), commit, committed);
-  });
+  post_task(ordered_workers(disk),
+            [this, disk, commit = std::move(commit), committed = std::move(committed)] {
+              run_on(committers(disk), commit, committed);
+            });
 }
 
 void PayloadDriver::commit_new(std::shared_ptr<const cache::NewBlob> blob,
                                std::function<void(bool)> done) {
   const Digest digest = blob ? blob->hash().finish() : Digest();
-  auto commit = [&store = store_, blob = std::move(blob)]() -> std::optional<cache::FileStamp> {
+  const DiskId disk = blob ? blob->disk() : cache::home_disk;
+  auto commit = [&store = disks_.at(disk),
+                 blob = std::move(blob)]() -> std::optional<cache::FileStamp> {
     if (!blob || !store.commit_new(*blob)) return std::nullopt;
     return stamp_of(blob->file().descriptor());
   };
-  commit_after_removals(digest, std::move(commit), std::move(done));
+  commit_after_removals(digest, disk, std::move(commit), std::move(done));
 }
 
 void PayloadDriver::store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
-                               std::function<void(bool)> done) {
-  auto commit = [&store = store_, digest,
+                               std::function<void(bool)> done, DiskId disk) {
+  auto commit = [&store = disks_.at(disk), digest,
                  bytes = std::move(bytes)]() -> std::optional<cache::FileStamp> {
     const auto blob = store.begin_new();
     if (!blob || !(*blob)->append(*bytes) || (*blob)->hash().finish() != digest ||
@@ -347,7 +371,7 @@ void PayloadDriver::store_copy(const Digest& digest, std::shared_ptr<const Bytes
       return std::nullopt;
     return stamp_of((*blob)->file().descriptor());
   };
-  commit_after_removals(digest, std::move(commit), std::move(done));
+  commit_after_removals(digest, disk, std::move(commit), std::move(done));
 }
 
 void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
@@ -359,10 +383,11 @@ void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
   const auto found = open_.find(command.swarm);
   if (found == open_.end()) return;
   if (found->second->is_in_memory) return static_cast<void>(open_.erase(found));
-  backlog_.release(command.swarm);
+  const DiskId disk = found->second->disk;
+  on(disk).backlog.release(command.swarm);
   run_on(
-      lifecycle_,
-      [&store = store_, open = found->second, discard = command.discard] {
+      ordered_workers(disk),
+      [&store = disks_.at(disk), open = found->second, discard = command.discard] {
         if (!open->made) return false;
         return (discard ? store.abandon(open->made) : store.close(open->made)).has_value();
       },
@@ -380,7 +405,7 @@ void PayloadDriver::load_midstates(const Digest& digest, ListLoaded done) {
   };
   read_disk<Loaded>(
       [this, digest, slice = slice_of(digest)]() -> Loaded {
-        if (auto list = store_.read_midstates(digest)) return {std::move(list->midstates), {}};
+        if (auto list = disks_.read_midstates(digest)) return {std::move(list->midstates), {}};
         const auto blob = open_anywhere(digest, slice);
         if (!blob) return {};
         const cache::FileStamp stamp = stamp_of(**blob);
@@ -396,7 +421,7 @@ void PayloadDriver::load_midstates(const Digest& digest, ListLoaded done) {
         const auto answered = loading_lists_.extract(digest);
         for (const ListLoaded& answer : answered.mapped()) answer(loaded.midstates);
       },
-      {});
+      {}, disk_of(digest));
 }
 
 void PayloadDriver::forget_blob(const Digest& digest) {
@@ -409,42 +434,59 @@ void PayloadDriver::forget_blob(const Digest& digest) {
 
 void PayloadDriver::remove_blob(const Digest& digest, bool keeps_sidecar) {
   forget_blob(digest);
+  cache::StoreDriver& store = disks_.of(digest);
+  disks_.forget(digest);
   // The next create_blob finds it gone.
-  post_task(lifecycle_, [&store = store_, digest, keeps_sidecar] {
-    (void)store.remove(digest, keeps_sidecar);
-  });
+  post_task(ordered_workers(store.disk()),
+            [&store, digest, keeps_sidecar] { (void)store.remove(digest, keeps_sidecar); });
+}
+
+void PayloadDriver::remove_surplus(const Digest& digest, DiskId disk) {
+  // That commit may have made its file already, and will take the blob's place.
+  if (committing_.contains({digest, disk})) return;
+  post_task(
+      ordered_workers(disk), [&store = disks_.at(disk), digest, kept = disks_.path_of(digest)] {
+        std::error_code error;
+        const bool is_same = std::filesystem::equivalent(kept, store.paths().blob(digest), error);
+        if (!is_same && !error) (void)store.remove(digest, false);
+      });
 }
 
 void PayloadDriver::set_aside(const Digest& digest) {
   forget_blob(digest);
-  post_task(lifecycle_, [&store = store_, digest] { (void)store.set_aside(digest); });
+  cache::StoreDriver& store = disks_.of(digest);
+  disks_.forget(digest);
+  disks_.place_damaged(digest, store.disk());
+  post_task(ordered_workers(store.disk()), [&store, digest] { (void)store.set_aside(digest); });
 }
 
 void PayloadDriver::remove_damaged(const Digest& digest, bool only_if_replaced) {
-  post_task(lifecycle_, [&store = store_, digest, only_if_replaced] {
-    (void)store.remove_damaged(digest, only_if_replaced);
-  });
+  cache::StoreDriver& store = disks_.of_damaged(digest);
+  disks_.forget_damaged(digest);
+  const bool is_replaced_elsewhere = disks_.find(digest).value_or(store.disk()) != store.disk();
+  post_task(ordered_workers(store.disk()),
+            [&store, digest, checks = only_if_replaced && !is_replaced_elsewhere] {
+              (void)store.remove_damaged(digest, checks);
+            });
 }
 
-void PayloadDriver::remove_partial(const Digest& digest, const std::string& origin) {
-  run_on(
-      lifecycle_,
-      [&store = store_, digest, origin] {
-        return store.remove_partial(digest, origin).has_value();
-      },
-      [](bool) {});
+void PayloadDriver::remove_partial(const Digest& digest, const std::string& origin, DiskId disk) {
+  post_task(ordered_workers(disk), [&store = disks_.at(disk), digest, origin] {
+    (void)store.remove_partial(digest, origin);
+  });
 }
 
 void PayloadDriver::touch(const Digest& digest) {
   const auto served = served_.find(digest);
-  if (!is_writable_ || served == served_.end() ||
+  cache::StoreDriver& store = disks_.of(digest);
+  if (disks_.access(store.disk()) != cache::DiskSet::Access::write || served == served_.end() ||
       steady_now() < served->second.touched + touch_period)
     return;
   served->second.touched = steady_now();
   using Stamps = std::pair<cache::FileStamp, cache::FileStamp>;
   run_on(
-      pool_.get_executor(),
-      [&store = store_, digest, blob = served->second.blob] {
+      workers(store.disk()),
+      [&store, digest, blob = served->second.blob] {
         Stamps stamps;
         stamps.first = stamp_of(blob->fd());
         (void)store.touch(digest);
@@ -509,19 +551,22 @@ void PayloadDriver::read_partial(const cache::PartialHandle& partial,
                                  std::function<Result<void>()> job,
                                  std::function<void(Result<void>)> done) {
   if (partial->is_in_memory()) return run_on(calculators(), std::move(job), std::move(done));
-  read_disk<Result<void>>(std::move(job), std::move(done), cache::CacheError::hung);
+  read_disk<Result<void>>(std::move(job), std::move(done), cache::CacheError::hung,
+                          partial->disk());
 }
 
 void PayloadDriver::read(cache::BlobHandle blob, std::uint64_t offset, MutableByteView buffer,
                          std::function<void(Result<void>)> done) {
+  const DiskId disk = blob->disk();
   read_disk<Result<void>>(
       [blob = std::move(blob), offset, buffer] { return blob->read(offset, buffer); },
-      std::move(done), cache::CacheError::hung);
+      std::move(done), cache::CacheError::hung, disk);
 }
 
 template <typename Handle>
 void PayloadDriver::load_file(Handle file, std::uint64_t file_offset, std::uint64_t offset,
                               std::uint64_t size, std::function<void(Result<void>)> done) {
+  const DiskId disk = file->disk();
   read_disk<Result<void>>(
       [file = std::move(file), file_offset, offset, size] {
         if (load_into_page_cache(file->fd(), file_offset + offset, size))
@@ -530,7 +575,7 @@ void PayloadDriver::load_file(Handle file, std::uint64_t file_offset, std::uint6
         Bytes bytes(size);
         return file->read(offset, bytes);
       },
-      std::move(done), cache::CacheError::hung);
+      std::move(done), cache::CacheError::hung, disk);
 }
 
 void PayloadDriver::load(cache::BlobHandle blob, std::uint64_t offset, std::uint64_t size,
@@ -551,8 +596,8 @@ void PayloadDriver::check(cache::PartialHandle partial, std::uint64_t offset, st
 
 Result<cache::BlobHandle> PayloadDriver::open_anywhere(
     const Digest& digest, const std::optional<cache::Slice>& slice) const {
-  auto blob = store_.open_blob(digest);
-  if (!blob && slice) blob = store_.open_slice(*slice);
+  auto blob = disks_.open_blob(digest);
+  if (!blob && slice) blob = disks_.of(slice->whole).open_slice(*slice);
   if (blob || !other_store_) return blob;
   auto other = other_store_(digest);
   return other ? other : blob;
@@ -579,11 +624,11 @@ Result<cache::BlobHandle> PayloadDriver::open_current(const Digest& digest, std:
   }
   Result<cache::BlobHandle> blob = cache::CacheError::not_found;
   if (store == cache::BlobFile::Store::own) {
-    blob = store_.open_blob(digest);
+    blob = disks_.open_blob(digest);
   } else if (store == cache::BlobFile::Store::containerd) {
     blob = other_store_(digest);
   } else if (const auto slice = slice_of(digest)) {
-    blob = store_.open_slice(*slice);
+    blob = disks_.of(slice->whole).open_slice(*slice);
   }
   if (!blob) return blob;
   if ((*blob)->size() != size) return cache::CacheError::corrupt;
@@ -621,7 +666,7 @@ void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, s
   const auto listed = check_lists_.find(digest);
   read_disk<ChunkCheck>(
       [this, digest, blob, chunk, known = listed == check_lists_.end() ? nullptr : listed->second] {
-        return check_chunk(store_, digest, *blob, chunk, known,
+        return check_chunk(disks_, digest, *blob, chunk, known,
                            [this](cache::MidstateList list) { keep_midstates(std::move(list)); });
       },
       [this, key, digest, chunk, count = layout.chunk_count()](const ChunkCheck& check) {
@@ -638,7 +683,7 @@ void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, s
         for (const auto& answer : answered.mapped())
           answer(check.sound ? Result<void>() : Result<void>(error));
       },
-      ChunkCheck{.is_hung = true});
+      ChunkCheck{.is_hung = true}, blob->disk());
 }
 
 }  // namespace waggle::node

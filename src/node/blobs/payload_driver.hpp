@@ -9,10 +9,8 @@
 #include "base/ids.hpp"
 #include "base/io/async_driver.hpp"
 #include "cache/checked_chunks.hpp"
-#include "cache/io/store_driver.hpp"
-#include "node/blobs/chunk_workers_driver.hpp"
-#include "node/blobs/disk_waits.hpp"
-#include "node/blobs/fetch/commit_backlog.hpp"
+#include "cache/io/disk_set_driver.hpp"
+#include "node/blobs/disk_workers_driver.hpp"
 #include "node/core/disk_health.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/io/chunk_pieces.hpp"
@@ -23,12 +21,12 @@
 #include <boost/asio/thread_pool.hpp>
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -40,12 +38,14 @@ class PayloadDriver {
  public:
   using BlobOpener = std::function<Result<cache::BlobHandle>(const Digest&)>;
 
-  /// @param store  must outlive the object
-  /// @param threads  of each kind, >= 1
+  using DiskId = cache::DiskId;
+
+  /// @param disks  must outlive the object
+  /// @param threads  of each kind for each disk, >= 1
   /// @param other_store  opens complete blobs that the store lacks; thread-safe, may be empty
   PayloadDriver(
-      boost::asio::any_io_executor strand, cache::StoreDriver& store, std::size_t threads,
-      BlobOpener other_store = {}, CoreBatch batch = [](const auto& inputs) { inputs(); });
+      boost::asio::any_io_executor strand, cache::DiskSet& disks, std::size_t threads,
+      BlobOpener other_store = {}, const CoreBatch& batch = [](const auto& inputs) { inputs(); });
   /// Waits for running jobs; their callbacks are dropped.
   ~PayloadDriver();
 
@@ -55,34 +55,56 @@ class PayloadDriver {
     return slices_ == nullptr ? std::nullopt : slices_->find(digest);
   }
 
-  /// The workers that write files, for jobs of others. They end with this object.
-  [[nodiscard]] boost::asio::any_io_executor workers() { return pool_.get_executor(); }
+  [[nodiscard]] cache::DiskSet& disks() const { return disks_; }
+  /// The disk that a read of the blob waits for.
+  [[nodiscard]] DiskId disk_of(const Digest& digest) const;
+  [[nodiscard]] DiskId disk_of(SwarmId swarm) const {
+    return open_.contains(swarm) ? open_.at(swarm)->disk : cache::home_disk;
+  }
+  /// Names who is told when a commit has replaced a blob's file on another disk.
+  void on_moved(std::function<void(const Digest&, DiskId)> moved) { moved_ = std::move(moved); }
+
+  /// The workers that write files on a disk, for jobs of others. They end with this object.
+  [[nodiscard]] boost::asio::any_io_executor workers(DiskId disk = cache::home_disk) {
+    return on(disk).writers.get_executor();
+  }
   /// The same for jobs that only read files.
-  [[nodiscard]] boost::asio::any_io_executor readers() { return readers_.get_executor(); }
+  [[nodiscard]] boost::asio::any_io_executor readers(DiskId disk = cache::home_disk) {
+    return on(disk).readers.get_executor();
+  }
   /// The same for jobs that touch no disk.
   [[nodiscard]] boost::asio::any_io_executor calculators() { return calculators_.get_executor(); }
   /// The same for jobs that wait for a sync.
-  [[nodiscard]] boost::asio::any_io_executor committers() { return committers_.get_executor(); }
+  [[nodiscard]] boost::asio::any_io_executor committers(DiskId disk = cache::home_disk) {
+    return on(disk).committers.get_executor();
+  }
   /// The same for jobs that must follow the removals that were asked for before.
-  [[nodiscard]] boost::asio::any_io_executor ordered_workers() { return lifecycle_; }
+  [[nodiscard]] boost::asio::any_io_executor ordered_workers(DiskId disk = cache::home_disk) {
+    return on(disk).lifecycle;
+  }
 
   /// Ends the waits for what hangs. While reads hang, they fail with CacheError::hung.
-  void disk_changed(const DiskStatus& status);
+  void disk_changed(const DiskStatus& status, DiskId disk = cache::home_disk);
   /// For others that wait for workers() or committers().
-  [[nodiscard]] DiskWaits& write_waits() { return write_waits_; }
+  [[nodiscard]] DiskWaits& write_waits(DiskId disk = cache::home_disk) {
+    return on(disk).write_waits;
+  }
   /// Runs `job` on a reader, and `done` with its result, or with `failure` if reads hang.
   template <typename T>
-  void read_disk(std::function<T()> job, std::function<void(T)> done, T failure) {
-    const auto guarded = read_waits_.guard(std::move(done), failure);
-    if (are_reads_hung_) return post_task(strand_, [guarded, failure] { guarded(failure); });
-    post_task(readers_, [strand = strand_, job = std::move(job), guarded] {
+  void read_disk(std::function<T()> job, std::function<void(T)> done, T failure,
+                 DiskId disk = cache::home_disk) {
+    const auto guarded = on(disk).read_waits.guard(std::move(done), failure);
+    if (on(disk).are_reads_hung)
+      return post_task(strand_, [guarded, failure] { guarded(failure); });
+    post_task(on(disk).readers, [strand = strand_, job = std::move(job), guarded] {
       post_task(strand, [guarded, result = job()]() mutable { guarded(std::move(result)); });
     });
   }
 
   using Created = std::function<void(std::optional<std::vector<transfer::StoredChunk>>)>;
   /// Waits while too many blobs are not committed yet.
-  void create_blob(const transfer::CreateBlob& command, Created done);
+  void create_blob(const transfer::CreateBlob& command, Created done,
+                   DiskId disk = cache::home_disk);
   /// Adds a block to the buffer of (swarm, chunk, source), without copying it. Blocks beyond the
   /// chunk are ignored.
   void receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source, std::uint32_t offset,
@@ -103,7 +125,8 @@ class PayloadDriver {
   [[nodiscard]] std::optional<Bytes> head_of(const transfer::HeadReady& event) const;
   /// See ChunkWorkers::store().
   void store_fetched(FetchedRun run, std::function<void(std::vector<FetchedChunk>)> done) {
-    chunks_.store(std::move(run), std::move(done));
+    const DiskId disk = disk_of(run.partial);
+    on(disk).chunks.store(std::move(run), std::move(done));
   }
   /// One item for each chunk, in order; the last is empty when a chunk could not be read. No answer
   /// once the blob was closed.
@@ -114,7 +137,7 @@ class PayloadDriver {
   void commit_new(std::shared_ptr<const cache::NewBlob> blob, std::function<void(bool)> done);
   /// The same for a small blob that can be had again (StoreDriver::commit_copy), in one job.
   void store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
-                  std::function<void(bool)> done);
+                  std::function<void(bool)> done, DiskId disk = cache::home_disk);
   /// Also while create_blob is under way: the next create_blob of the same key finds it closed.
   void close_blob(const transfer::CloseBlob& command);
   using ListLoaded = std::function<void(std::optional<std::vector<Midstate>>)>;
@@ -124,7 +147,9 @@ class PayloadDriver {
   void remove_blob(const Digest& digest, bool keeps_sidecar = true);
   void set_aside(const Digest& digest);
   void remove_damaged(const Digest& digest, bool only_if_replaced);
-  void remove_partial(const Digest& digest, const std::string& origin);
+  void remove_partial(const Digest& digest, const std::string& origin, DiskId disk);
+  /// Deletes the file on this disk of a blob that lies on another.
+  void remove_surplus(const Digest& digest, DiskId disk);
   void touch(const Digest& digest);
 
   /// Reads the block when the session is about to send it. What comes from a buffer stays in
@@ -152,7 +177,7 @@ class PayloadDriver {
   [[nodiscard]] cache::BlobHandle find_open(const Digest& digest) const;
   /// True if open_current() needs no disk. An open file keeps its path in the kernel's cache.
   [[nodiscard]] bool can_open_at_once(const Digest& digest) const {
-    return served_.contains(digest) || store_.is_path_cached(digest);
+    return served_.contains(digest) || disks_.of(digest).is_path_cached(digest);
   }
   /// Of whichever store. Thread-safe. @param slice  from slice_of()
   [[nodiscard]] Result<cache::BlobHandle> open_anywhere(
@@ -188,14 +213,19 @@ class PayloadDriver {
   /// A partial from create_blob to close_blob.
   struct Open {
     BlobLayout layout;             ///< blocks may come before the file is there
-    cache::PartialHandle made;     ///< touched only by jobs on lifecycle_
+    cache::PartialHandle made;     ///< touched only by ordered_workers()
     cache::PartialHandle partial;  ///< touched only on strand_; empty until create_blob answered
     bool is_in_memory = false;
+    DiskId disk = cache::home_disk;
   };
 
+  [[nodiscard]] DiskWorkers& on(DiskId disk) { return *workers_.at(disk); }
+  [[nodiscard]] static DiskId disk_of(const cache::PartialHandle& partial) {
+    return partial ? partial->disk() : cache::home_disk;
+  }
   /// The workers for the chunks of that partial, which may be null.
   [[nodiscard]] boost::asio::thread_pool& pool_of(const cache::PartialHandle& partial) {
-    return partial && partial->is_in_memory() ? calculators_ : pool_;
+    return partial && partial->is_in_memory() ? calculators_ : on(disk_of(partial)).writers;
   }
   void read_partial(const cache::PartialHandle& partial, std::function<Result<void>()> job,
                     std::function<void(Result<void>)> done);
@@ -207,7 +237,7 @@ class PayloadDriver {
   template <typename Done>
   [[nodiscard]] auto while_open(SwarmId swarm, Done done);
   /// @param commit  runs on a committer, and returns the blob's stamp
-  void commit_after_removals(const Digest& digest,
+  void commit_after_removals(const Digest& digest, DiskId disk,
                              std::function<std::optional<cache::FileStamp>()> commit,
                              std::function<void(bool)> done);
   template <typename Executor, typename Job, typename Done>
@@ -218,11 +248,12 @@ class PayloadDriver {
   void keep_open(const Digest& digest, const cache::BlobHandle& blob);
 
   boost::asio::any_io_executor strand_;
-  cache::StoreDriver& store_;
+  cache::DiskSet& disks_;
+  std::function<void(const Digest&, DiskId)> moved_;
+  std::multiset<std::pair<Digest, DiskId>> committing_;
   const BlobOpener other_store_;
   const cache::SliceTable* slices_ = nullptr;
   std::map<SwarmId, std::shared_ptr<Open>> open_;
-  CommitBacklog backlog_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;
   struct Lent {
     std::shared_ptr<const Bytes> bytes;
@@ -243,18 +274,8 @@ class PayloadDriver {
   std::size_t checks_ahead_max_;
   std::map<Digest, std::vector<ListLoaded>> loading_lists_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  DiskWaits read_waits_;
-  DiskWaits write_waits_;
-  bool are_reads_hung_ = false;
-  std::atomic<bool> is_writable_ = true;
-  boost::asio::thread_pool readers_;
   boost::asio::thread_pool calculators_;
-  boost::asio::thread_pool pool_;
-  boost::asio::thread_pool committers_;
-  /// Begins and ends of partials in the order they were asked for: a key that is closed and opened
-  /// again must not meet itself.
-  boost::asio::any_io_executor lifecycle_;
-  ChunkWorkers chunks_;
+  std::vector<std::unique_ptr<DiskWorkers>> workers_;  ///< by disk
 };
 
 }  // namespace waggle::node

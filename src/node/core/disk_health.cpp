@@ -8,8 +8,8 @@
 namespace waggle::node {
 
 std::string_view to_text(DiskState state) {
-  constexpr auto names =
-      std::to_array<std::string_view>({"healthy", "full", "read-only", "hung", "failed"});
+  constexpr auto names = std::to_array<std::string_view>(
+      {"healthy", "full", "read-only", "hung", "failed", "missing"});
   return names.at(static_cast<std::size_t>(state));
 }
 
@@ -44,6 +44,7 @@ std::optional<DiskHealth::Probe> DiskHealth::poll_probe() {
 
 DiskStatus DiskHealth::status() const {
   DiskStatus status{writes_.state(), reads_.state(), problem_};
+  if (writes_.result == DiskState::missing) return {writes_.result, writes_.result, problem_};
   if (status.state == DiskState::hung) status.problem.clear();
   if (!status.is_readable() && status.state != DiskState::hung) status.state = status.reads;
   return status;

@@ -1,4 +1,4 @@
-// The state of the data directory's disk, from the results and the delays of probes. Sans-IO. The
+// The state of a disk, from the results and the delays of probes. Sans-IO. The
 // design is in docs/design/cache.md.
 #pragma once
 
@@ -9,17 +9,20 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace waggle::node {
 
-enum class DiskState : std::uint8_t { healthy, full, read_only, hung, failed };
+/// Only an entry of cache.disks can be `missing`: its path does not lead to its disk.
+enum class DiskState : std::uint8_t { healthy, full, read_only, hung, failed, missing };
+/// Those of a node as a whole.
 inline constexpr std::array disk_states = {
     DiskState::healthy, DiskState::full, DiskState::read_only, DiskState::hung, DiskState::failed};
 [[nodiscard]] std::string_view to_text(DiskState state);
 
 struct DiskStatus {
   DiskState state = DiskState::healthy;
-  DiskState reads = DiskState::healthy;  ///< healthy, hung or failed
+  DiskState reads = DiskState::healthy;  ///< healthy, hung, failed or missing
   std::string problem{};                 ///< the error of a write; may be empty
   bool operator==(const DiskStatus&) const = default;
 
@@ -40,7 +43,14 @@ class DiskHealth {
 
   enum class Probe : std::uint8_t { write, read };
 
-  /// @param has_synced  a sync has ended since the last tick, so the disk is at most busy
+  /// @param state, problem  until the first probe has ended
+  explicit DiskHealth(DiskState state = DiskState::healthy, std::string problem = {})
+      : problem_(std::move(problem)) {
+    writes_.result = state;
+  }
+
+  /// @param has_synced  a sync or many writes have ended since the last tick, so the disk is at
+  /// most busy
   void handle_tick(bool has_synced);
   /// @param result  nullopt if the probe failed for a reason that is not the disk's
   void handle_result(Probe probe, std::optional<DiskState> result, std::string problem);
@@ -48,6 +58,8 @@ class DiskHealth {
   /// At most one of each kind runs. Reads are probed only while writes are late or fail.
   [[nodiscard]] std::optional<Probe> poll_probe();
   [[nodiscard]] DiskStatus status() const;
+  /// True while a probe runs.
+  [[nodiscard]] bool is_waiting() const { return writes_.is_running || reads_.is_running; }
 
  private:
   struct Prober {

@@ -399,6 +399,9 @@ bool Distributor::route_exchange() {
           } else if constexpr (std::is_same_v<T, transfer::ChunkReady>) {
             inventory_.chunk_ready(now_, item);
             commands_.push_back(item);
+          } else if constexpr (std::is_same_v<T, transfer::SwarmFailed>) {
+            inventory_.failed(item);
+            commands_.push_back(item);
           } else if constexpr (std::is_same_v<T, transfer::SwarmCommitted>) {
             inventory_.committed(now_, item);
             commands_.push_back(item);

@@ -37,14 +37,13 @@ Inventory::Inventory(const InventoryConfig& config, const NodeId& self, const Id
       self_(self),
       id_key_(id_key),
       double_copy_max_(config.double_copy_max),
-      min_free_bytes_(config.eviction.min_free_bytes),
-      catalog_(config.quota_bytes, config.block_bytes),
-      eviction_(config.eviction) {}
+      catalog_(config.quota_bytes, config.block_bytes, config.disks.size()),
+      disks_(config.disks, catalog_) {}
 
 void Inventory::content_found(TimePoint now, const Digest& digest, std::uint64_t size,
-                              TimePoint last_use, bool pinned) {
+                              TimePoint last_use, bool pinned, cache::DiskId disk) {
   if (pinned) holds_.set_pinned(digest, true);
-  catalog_.add_blob(digest, size, last_use, holds_.is_protected(digest));
+  catalog_.add_blob(digest, size, last_use, holds_.is_protected(digest), disk);
   host_.serve(now, digest, size);
   blob_stored(now, digest, size);
   host_.settle(now);
@@ -119,7 +118,7 @@ bool Inventory::add_slices(TimePoint now, const Digest& whole,
 }
 
 void Inventory::drop_sliced_copies(TimePoint now) {
-  if (!knows_replicas_ || !disk_.is_writable()) return;
+  if (!knows_replicas_ || !disk().is_writable()) return;
   for (const Digest& digest : std::exchange(sliced_copies_, {})) {
     const cache::CopyEntry* own = catalog_.find_blob(digest);
     if (own == nullptr || !slices_.find(digest) || holds_.is_replica(digest) ||
@@ -141,14 +140,29 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   const cache::CopyKey own{digest, origin};
   if (create.is_first_copy && expected_kind(digest) == cache::CopyKind::duplicate_segment)
     expect_kind(digest, cache::CopyKind::segment);
+  const cache::Newcomer newcomer{expected_kind(digest), now};
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
-  const std::uint64_t missing =
-      create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);
-  if (!evict_for(missing, &own, {expected_kind(digest), now}) ||
-      !catalog_.begin(now, digest, origin, create.size))
-    return false;
+  std::optional<cache::DiskId> disk;
+  if (held != nullptr && held->size == create.size && !disks_.is_suspect(held->disk) &&
+      evict_for(held->disk, create.size - held->bytes, &own, newcomer))
+    disk = held->disk;
+  if (!disk) disk = evict_anywhere(create.size, &own, newcomer);
+  if (!disk) return false;
+  if (held != nullptr && held->users == 0 && held->disk != *disk) evict(now, {{.copy = own}});
+  if (!catalog_.begin(now, digest, origin, create.size, *disk)) return false;
   partials_[create.swarm] = create;
   return true;
+}
+
+std::optional<cache::DiskId> Inventory::disk_of(SwarmId swarm) const {
+  const auto partial = partials_.find(swarm);
+  if (partial == partials_.end()) return std::nullopt;
+  return catalog_.find_partial(partial->second.key.digest, partial->second.key.origin)->disk;
+}
+
+void Inventory::failed(const transfer::SwarmFailed& failure) {
+  const auto disk = disk_of(failure.swarm);
+  if (disk && failure.error == transfer::SwarmError::store_failed) disks_.suspect(*disk);
 }
 
 void Inventory::chunk_ready(TimePoint now, const transfer::ChunkReady& ready) {
@@ -170,8 +184,10 @@ void Inventory::close_blob(TimePoint now, const transfer::CloseBlob& close) {
   const auto partial = partials_.find(close.swarm);
   if (partial == partials_.end()) return;
   const auto& [digest, origin] = partial->second.key;
+  const bool is_lost = disks_.count() > 1 &&
+                       !disks_.status_of(catalog_.find_partial(digest, origin)->disk).is_readable();
   catalog_.end(now, digest, origin);
-  if (close.discard || partial->second.is_temporary) catalog_.erase({digest, origin});
+  if (close.discard || partial->second.is_temporary || is_lost) catalog_.erase({digest, origin});
   report_change(digest);
   partials_.erase(partial);
 }
@@ -263,14 +279,24 @@ void Inventory::announce_displaced(TimePoint now) {
 }
 
 bool Inventory::make_room(TimePoint now, std::uint64_t bytes) {
-  const bool has_room = evict_for(bytes, nullptr, {cache::CopyKind::ordinary, now});
+  return find_room(now, bytes).has_value();
+}
+
+std::optional<cache::DiskId> Inventory::find_room(TimePoint now, std::uint64_t bytes) {
+  const auto disk = evict_anywhere(bytes, nullptr, {cache::CopyKind::ordinary, now});
   host_.settle(now);
-  return has_room;
+  return disk;
+}
+
+cache::DiskId Inventory::choose_disk(std::optional<std::uint64_t> size) const {
+  // A blob cannot change its disk, so one of unknown size avoids the nearly full ones.
+  const auto disks = disks_.candidates(size ? space_of(*size) : disks_.largest_room_bytes() / 2);
+  return disks.empty() ? cache::home_disk : disks.front();
 }
 
 bool Inventory::make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
-                                   std::uint64_t other_open_bytes) {
-  const bool has_room = evict_for(uncommitted_bytes() + bytes, nullptr,
+                                   std::uint64_t other_open_bytes, cache::DiskId disk) {
+  const bool has_room = evict_for(disk, uncommitted_bytes() + bytes, nullptr,
                                   {kind, now, other_open_bytes}, uncommitted_bytes());
   host_.settle(now);
   return has_room;
@@ -286,57 +312,55 @@ void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
   if (total <= overdraft_bytes_max && space <= disk_room_bytes()) overdrawn_[digest] = space;
 }
 
-void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
-  unwritten_bytes_max_ = unwritten_bytes_;  // the trees that a start has restored are written
-  disk_measured(bytes);
+void Inventory::disks_free(TimePoint now, const std::vector<std::uint64_t>& bytes) {
+  disks_.assume_written();  // the trees that a start has restored
+  for (cache::DiskId disk = 0; disk < disks_.count(); ++disk) disk_measured(bytes.at(disk), disk);
   upkeep(now);
 }
 
-void Inventory::disk_measured(std::uint64_t free_bytes) {
-  // The bound keeps the sum from overflowing.
-  const std::uint64_t least = std::min(free_bytes, UINT64_MAX / 2) + catalog_.disk_bytes();
-  // Some of the uncommitted bytes may not be on the disk yet, which must not pass for a gain.
-  const std::uint64_t unwritten =
-      std::min(least, std::exchange(unwritten_bytes_max_, unwritten_bytes_));
-  const std::uint64_t space = std::clamp(disk_space_bytes_, least - unwritten,
-                                         least + uncommitted_bytes() + undeleted_bytes_);
-  undeleted_bytes_ -= std::exchange(deleted_bytes_, 0);
-  const std::uint64_t previous = std::exchange(measured_space_bytes_, space);
-  // Files that were just evicted may still be on the disk, so a loss must be measured twice.
-  const bool has_evicted = std::exchange(measured_evictions_, evictions_) != evictions_;
-  disk_space_bytes_ = has_evicted ? std::max(space, previous) : space;
-}
-
-void Inventory::disk_deleted(std::uint64_t bytes) {
-  deleted_bytes_ += bytes;
-  WAGGLE_ASSERT(deleted_bytes_ <= undeleted_bytes_);
-}
-
-std::uint64_t Inventory::disk_free_bytes(std::uint64_t written_bytes) const {
-  const std::uint64_t taken = catalog_.disk_bytes() + uncommitted_bytes() - written_bytes;
-  return disk_space_bytes_ - std::min(disk_space_bytes_, taken);
-}
-
 void Inventory::upkeep(TimePoint now) {
-  if (knows_replicas_ && disk_.is_writable()) {
+  if (knows_replicas_ && disk().is_writable()) {
     if (!sliced_copies_.empty()) drop_sliced_copies(now);
-    evict(now, eviction_.relieve(catalog_, disk_free_bytes(), keeper_test(now)).victims);
+    for (cache::DiskId disk = 0; disk < disks_.count(); ++disk) {
+      if (disks_.takes_blobs(disk))
+        evict(now, disks_.eviction_of(disk)
+                       .relieve(catalog_, disks_.free_bytes(disk), keeper_test(now))
+                       .victims);
+    }
     drop_doubles(now);
     drop_obsolete(now, now, obsolete_per_upkeep_max);
   }
   host_.settle(now);
 }
 
-void Inventory::disk_changed(TimePoint now, const DiskStatus& status) {
-  if (std::exchange(disk_, status).is_readable() == status.is_readable()) return;
-  for (const auto& [serial, digest] : announced_by_age_)
-    host_.announce(now, digest, disk_.is_readable() ? size_here(digest) : std::nullopt);
+std::vector<Digest> Inventory::disk_changed(TimePoint now, const DiskStatus& status,
+                                            cache::DiskId disk) {
+  const bool was_readable = disks_.status_of(disk).is_readable();
+  disks_.set_status(disk, status);
+  catalog_.set_fixed(disk, disks_.count() > 1 && !status.is_writable());
+  std::vector<Digest> lost;
+  if (was_readable == status.is_readable()) return lost;
+  if (disks_.count() == 1) {
+    for (const auto& [serial, digest] : announced_by_age_)
+      host_.announce(now, digest, status.is_readable() ? size_here(digest) : std::nullopt);
+  } else if (!status.is_readable()) {
+    std::vector<cache::CopyKey> copies;
+    for (const auto& [key, copy] : catalog_.copies()) {
+      if (copy.disk == disk && (!key.origin || copy.users == 0)) copies.push_back(key);
+    }
+    for (const cache::CopyKey& key : copies) {
+      catalog_.erase(key);
+      if (!key.origin) lost.push_back(key.digest);
+    }
+    for (const Digest& digest : lost) forget_blob(now, digest);
+  }
   host_.settle(now);
+  return lost;
 }
 
 DiskState Inventory::disk_state() const {
-  return disk_.state == DiskState::healthy && disk_room_bytes() == 0 ? DiskState::full
-                                                                     : disk_.state;
+  return disk().state == DiskState::healthy && disk_room_bytes() == 0 ? DiskState::full
+                                                                      : disk().state;
 }
 
 std::optional<std::uint64_t> Inventory::remove(TimePoint now, const Digest& digest) {
@@ -390,20 +414,12 @@ std::optional<std::uint64_t> Inventory::size_here(const Digest& digest) const {
 }
 
 std::uint64_t Inventory::quota_room_bytes() const {
-  return catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), catalog_.pinned_disk_bytes());
-}
-
-std::uint64_t Inventory::disk_room_bytes() const {
-  if (!disk_.is_writable()) return 0;
-  const std::uint64_t free =
-      disk_free_bytes() + catalog_.disk_bytes() - catalog_.pinned_disk_bytes();
-  return free - std::min(free, min_free_bytes_);
+  return catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), catalog_.kept_bytes());
 }
 
 std::uint64_t Inventory::spare_bytes() const {
   const std::uint64_t taken = catalog_.disk_bytes() + catalog_.reserved() + uncommitted_bytes();
-  const std::uint64_t free = disk_free_bytes() - std::min(disk_free_bytes(), min_free_bytes_);
-  return std::min(free - std::min(free, catalog_.reserved()),
+  return std::min(disks_.spare_bytes(),
                   catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), taken));
 }
 
@@ -467,7 +483,7 @@ void Inventory::announce(TimePoint now, const Digest& digest, std::uint64_t size
     announced_by_age_.emplace(next_serial_++, digest);
   if (announced_.size() > limits::ids_per_origin_max)
     withdraw(now, announced_by_age_.begin()->second);
-  if (disk_.is_readable()) host_.announce(now, digest, size);
+  if (disk().is_readable()) host_.announce(now, digest, size);
 }
 
 void Inventory::withdraw(TimePoint now, Digest digest) {
@@ -475,27 +491,37 @@ void Inventory::withdraw(TimePoint now, Digest digest) {
   host_.announce(now, digest, std::nullopt);
 }
 
-bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
+std::optional<cache::DiskId> Inventory::evict_anywhere(std::uint64_t bytes,
+                                                       const cache::CopyKey* spare,
+                                                       const cache::Newcomer& newcomer) {
+  for (const cache::DiskId disk : disks_.candidates(space_of(bytes))) {
+    if (evict_for(disk, bytes, spare, newcomer)) return disk;
+  }
+  return std::nullopt;
+}
+
+bool Inventory::evict_for(cache::DiskId disk, std::uint64_t bytes, const cache::CopyKey* spare,
                           const cache::Newcomer& newcomer, std::uint64_t written_bytes) {
-  if (!disk_.is_writable()) return false;
+  if (!disks_.takes_blobs(disk)) return false;
   const TimePoint now = newcomer.now;
   // On a slow disk, segments that wait for their commit can take all the room of segments.
   cache::Newcomer counted = newcomer;
-  const bool may_evict = bytes + catalog_.overhead_of(bytes) + unmeasured_bytes_max > spare_bytes();
+  const bool may_evict = bytes + catalog_.overhead_of(bytes) + unmeasured_bytes_max >
+                         std::min(spare_bytes(), disks_.spare_bytes(disk));
   if (may_evict && newcomer.kind == cache::CopyKind::segment) {
     for (const auto& [swarm, partial] : partials_) {
       if (expected_kinds_.contains(partial.key.digest)) counted.other_open_bytes += partial.size;
     }
   }
   const auto plan = [&](std::uint64_t free_bytes) {
-    return eviction_.make_room(catalog_, bytes, free_bytes, keeper_test(now), spare, counted);
+    return disks_.eviction_of(disk).make_room(catalog_, bytes, free_bytes, keeper_test(now), spare,
+                                              counted);
   };
-  const std::uint64_t free = disk_free_bytes(written_bytes);
+  const std::uint64_t free = disks_.free_bytes(disk, written_bytes);
+  const std::uint64_t min_free = disks_.min_free_bytes(disk);
   // A download that meets a full disk bypasses the cache, but an upload fails.
-  const bool wants_margin =
-      written_bytes > 0 && knows_replicas_ && min_free_bytes_ < unmeasured_bytes_max;
-  auto room =
-      plan(wants_margin ? free - std::min(free, unmeasured_bytes_max - min_free_bytes_) : free);
+  const bool wants_margin = written_bytes > 0 && knows_replicas_ && min_free < unmeasured_bytes_max;
+  auto room = plan(wants_margin ? free - std::min(free, unmeasured_bytes_max - min_free) : free);
   if (wants_margin && !room.possible) room = plan(free);
   if (!knows_replicas_) return room.possible && room.victims.empty();
   evict(now, room.victims);
@@ -508,9 +534,10 @@ std::uint64_t Inventory::evict(TimePoint now, const std::vector<cache::Victim>& 
     ++evictions_;
     freed += victim.bytes;
     WAGGLE_ASSERT(victim.copy.origin || !holds_.is_held(victim.copy.digest));
+    const cache::DiskId disk = catalog_.copies().at(victim.copy).disk;
     catalog_.erase(victim.copy);
     if (victim.copy.origin) {
-      host_.execute(RemovePartial{victim.copy.digest, *victim.copy.origin});
+      host_.execute(RemovePartial{victim.copy.digest, *victim.copy.origin, disk});
       continue;
     }
     const Digest& digest = victim.copy.digest;

@@ -8,7 +8,7 @@
 #include "cache/eviction.hpp"
 #include "cache/holds.hpp"
 #include "cache/slice_table.hpp"
-#include "node/core/disk_health.hpp"
+#include "node/core/disk_spaces.hpp"
 #include "transfer/exchange.hpp"
 
 #include <algorithm>
@@ -20,9 +20,9 @@
 namespace waggle::node {
 
 struct InventoryConfig {
-  std::uint64_t quota_bytes = 0;  ///< as for cache::Catalog
-  std::uint64_t block_bytes = 0;  ///< as for cache::Catalog
-  cache::EvictionConfig eviction;
+  std::uint64_t quota_bytes = 0;                ///< as for cache::Catalog
+  std::uint64_t block_bytes = 0;                ///< as for cache::Catalog
+  std::vector<DiskConfig> disks{DiskConfig()};  ///< by their ids
   /// How long a blob stays in both stores, since containerd may discard layers after unpacking.
   Duration double_copy_max = std::chrono::minutes(10);
 };
@@ -42,6 +42,7 @@ struct RemoveBlob {
 struct RemovePartial {
   Digest digest;
   std::string origin;
+  cache::DiskId disk = cache::home_disk;
 };
 
 /// Inputs call the host synchronously, so the host's outputs must be drained after each.
@@ -97,10 +98,12 @@ class Inventory {
 
   /// The store has a complete blob that no swarm of this run has committed.
   void content_found(TimePoint now, const Digest& digest, std::uint64_t size, TimePoint last_use,
-                     bool pinned = false);
+                     bool pinned = false, cache::DiskId disk = cache::home_disk);
+  /// A newer file on this disk has replaced that of a complete blob.
+  void content_moved(const Digest& digest, cache::DiskId disk) { catalog_.set_disk(digest, disk); }
   void partial_found(const Digest& digest, const std::string& origin, std::uint64_t size,
-                     Bitfield held, TimePoint last_use) {
-    catalog_.add_partial(digest, origin, size, std::move(held), last_use);
+                     Bitfield held, TimePoint last_use, cache::DiskId disk = cache::home_disk) {
+    catalog_.add_partial(digest, origin, size, std::move(held), last_use, disk);
   }
   /// A complete blob was deleted or is unreadable.
   void content_lost(TimePoint now, const Digest& digest);
@@ -119,6 +122,9 @@ class Inventory {
   // Events of swarms.
   /// Evicts and reserves what the download needs. False if it does not fit.
   [[nodiscard]] bool begin_download(TimePoint now, const transfer::CreateBlob& create);
+  /// Where begin_download() has put it; nullopt if the swarm has no file.
+  [[nodiscard]] std::optional<cache::DiskId> disk_of(SwarmId swarm) const;
+  void failed(const transfer::SwarmFailed& failure);
   void chunk_ready(TimePoint now, const transfer::ChunkReady& ready);
   void committed(TimePoint now, const transfer::SwarmCommitted& done);
   void close_blob(TimePoint now, const transfer::CloseBlob& close);
@@ -169,43 +175,52 @@ class Inventory {
   void set_use_test(std::function<bool(const Digest&)> test) { may_be_in_use_ = std::move(test); }
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
-  /// The same for further bytes of a new blob, together with all uncommitted bytes.
+  /// The same. @return the disk that has the room
+  [[nodiscard]] std::optional<cache::DiskId> find_room(TimePoint now, std::uint64_t bytes);
+  /// The disk for a new blob that is no download. It may be unable to take it.
+  /// @param size  nullopt if it is unknown
+  [[nodiscard]] cache::DiskId choose_disk(std::optional<std::uint64_t> size) const;
+  /// Evicts for further bytes of a new blob on that disk, together with all uncommitted bytes.
   /// @param kind, other_open_bytes  see cache::Newcomer
   [[nodiscard]] bool make_room_to_write(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
-                                        std::uint64_t other_open_bytes);
-  /// Bytes of new blobs that take space on the disk, but are not in the catalog yet.
-  [[nodiscard]] Tally::Share add_uncommitted(std::uint64_t bytes) {
-    return uncommitted_.take(bytes);
+                                        std::uint64_t other_open_bytes,
+                                        cache::DiskId disk = cache::home_disk);
+  /// As in DiskSpaces.
+  [[nodiscard]] Tally::Share add_uncommitted(std::uint64_t bytes,
+                                             cache::DiskId disk = cache::home_disk) {
+    return disks_.add_uncommitted(disk, bytes);
   }
-  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_.count(); }
+  [[nodiscard]] Tally::Share add_writer(cache::DiskId disk) { return disks_.add_writer(disk); }
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return disks_.uncommitted_bytes(); }
   /// While pins and mounts exceed a lowered quota, lets this small blob of a mount exceed it too.
   /// Such blobs take at most overdraft_bytes_max together.
   void allow_overdraft(const Digest& digest, std::uint64_t size);
   [[nodiscard]] bool may_overdraw(const Digest& digest) const {
     return overdrawn_.contains(digest);
   }
-  /// Reports the file system's free space, as measured just now.
-  void disk_measured(std::uint64_t free_bytes);
-  /// Files beside the cache take so much more of the disk, or less. This holds until the next
-  /// measurement.
-  void disk_taken(std::uint64_t bytes) { disk_space_bytes_ -= std::min(disk_space_bytes_, bytes); }
-  void disk_returned(std::uint64_t bytes) {
-    disk_space_bytes_ += bytes;
-    undeleted_bytes_ += bytes;
+  /// These five as in DiskSpaces.
+  void disk_measured(std::uint64_t free_bytes, cache::DiskId disk = cache::home_disk) {
+    disks_.measured(disk, free_bytes, evictions_);
   }
-  /// Returned bytes have left the disk. Until then, a measurement does not count them as a loss.
-  void disk_deleted(std::uint64_t bytes);
-  /// So many of the taken bytes may not be written yet, so a measurement does not return them.
-  void set_unwritten(std::uint64_t bytes) {
-    unwritten_bytes_ = bytes;
-    unwritten_bytes_max_ = std::max(unwritten_bytes_max_, bytes);
+  void disk_taken(std::uint64_t bytes) { disks_.taken(bytes); }
+  void disk_returned(std::uint64_t bytes) { disks_.returned(bytes); }
+  void disk_deleted(std::uint64_t bytes) { disks_.deleted(bytes); }
+  void set_unwritten(std::uint64_t bytes) { disks_.set_unwritten(bytes); }
+  /// For a disk that has come with another size.
+  void disk_resized(cache::DiskId disk, std::uint64_t min_free_bytes, std::uint64_t quota_bytes) {
+    disks_.set_min_free(disk, min_free_bytes);
+    catalog_.set_quota_bytes(quota_bytes);
   }
   /// Evicts down to the quota and the minimum free space.
   void upkeep(TimePoint now);
-  /// Does both.
-  void disk_free(TimePoint now, std::uint64_t bytes);
-  /// Without writes nothing new fits and nothing is evicted. Without reads nothing is announced.
-  void disk_changed(TimePoint now, const DiskStatus& status);
+  /// The first measurements, one for each disk, and an upkeep.
+  void disks_free(TimePoint now, const std::vector<std::uint64_t>& bytes);
+  void disk_free(TimePoint now, std::uint64_t bytes) { disks_free(now, {bytes}); }
+  /// Without writes nothing new fits on the disk, and nothing there is evicted. Without reads, the
+  /// blobs of an only disk are not announced, and those of one of several are lost.
+  /// @return the complete blobs that are lost
+  std::vector<Digest> disk_changed(TimePoint now, const DiskStatus& status,
+                                   cache::DiskId disk = cache::home_disk);
   /// Deletes the blob's copies in the cache, except for held ones and running downloads.
   /// @return the bytes freed; nullopt if there is nothing to delete
   std::optional<std::uint64_t> remove(TimePoint now, const Digest& digest);
@@ -233,12 +248,16 @@ class Inventory {
   [[nodiscard]] std::uint64_t other_store_bytes() const { return other_bytes_; }
   /// The size of a complete blob in either store, or of a slice.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
-  /// What a new blob could take if everything evictable were evicted: under the quota, on the disk,
+  /// What new blobs could take if everything evictable were evicted: under the quota, on the disks,
   /// and under both.
   [[nodiscard]] std::uint64_t quota_room_bytes() const;
-  [[nodiscard]] std::uint64_t disk_room_bytes() const;
+  [[nodiscard]] std::uint64_t disk_room_bytes() const { return disks_.room_bytes(); }
   [[nodiscard]] std::uint64_t room_bytes() const {
     return std::min(quota_room_bytes(), disk_room_bytes());
+  }
+  /// The same for one blob, which lies on one disk.
+  [[nodiscard]] std::uint64_t blob_room_bytes() const {
+    return std::min(quota_room_bytes(), disks_.largest_room_bytes());
   }
   [[nodiscard]] std::uint64_t spare_bytes() const;
   /// False if so many bytes need an eviction, and the node does not know its replicas yet.
@@ -249,8 +268,10 @@ class Inventory {
   [[nodiscard]] std::uint64_t space_of(std::uint64_t size) const {
     return size == 0 ? 0 : size + catalog_.overhead_of(size);
   }
-  [[nodiscard]] const DiskStatus& disk() const { return disk_; }
-  /// The disk's state, which is also `full` if no eviction can restore the minimum free space.
+  [[nodiscard]] const DiskSpaces& disks() const { return disks_; }
+  /// Of all disks together.
+  [[nodiscard]] const DiskStatus& disk() const { return disks_.status(); }
+  /// Their state, which is also `full` if no eviction can restore the minimum free space.
   [[nodiscard]] DiskState disk_state() const;
   [[nodiscard]] bool knows_replicas() const { return knows_replicas_; }
   [[nodiscard]] bool may_be_replica(const Digest& digest) const {
@@ -277,10 +298,12 @@ class Inventory {
   /// The index takes only so many blobs of one node, so a new one may displace the oldest.
   void announce(TimePoint now, const Digest& digest, std::uint64_t size);
   void withdraw(TimePoint now, Digest digest);  ///< by value: it may be an erased entry
-  [[nodiscard]] bool evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
+  [[nodiscard]] bool evict_for(cache::DiskId disk, std::uint64_t bytes, const cache::CopyKey* spare,
                                const cache::Newcomer& newcomer, std::uint64_t written_bytes = 0);
-  /// @param written_bytes  uncommitted ones that count as free, because the caller asks for them
-  [[nodiscard]] std::uint64_t disk_free_bytes(std::uint64_t written_bytes = 0) const;
+  /// The same on the best disk where that works.
+  [[nodiscard]] std::optional<cache::DiskId> evict_anywhere(std::uint64_t bytes,
+                                                            const cache::CopyKey* spare,
+                                                            const cache::Newcomer& newcomer);
   [[nodiscard]] cache::CopyKind expected_kind(const Digest& digest) const;
   std::uint64_t evict(TimePoint now, const std::vector<cache::Victim>& victims);  ///< bytes freed
   /// Evicts the blobs that the other store has had for double_copy_max.
@@ -294,9 +317,8 @@ class Inventory {
   NodeId self_;
   IdKey id_key_;
   Duration double_copy_max_;
-  std::uint64_t min_free_bytes_;
   cache::Catalog catalog_;
-  cache::Eviction eviction_;
+  DiskSpaces disks_;
   cache::Holds holds_;
   cache::SliceTable slices_;
   std::set<Digest> sliced_copies_;             ///< slices that may be in the catalog too
@@ -311,18 +333,7 @@ class Inventory {
   std::map<Digest, OtherCopy> other_store_;
   TimePoint other_store_discards_until_{};
   std::uint64_t other_bytes_ = 0;
-  /// Free, or taken by the cache. Unlike the free space, writes and evictions do not change it.
-  std::uint64_t disk_space_bytes_ = 0;
-  /// At the last measurement: its own result for that space, and the count of evictions.
-  std::uint64_t measured_space_bytes_ = 0;
   std::set<Digest> superseded_;
-  std::uint64_t unwritten_bytes_ = 0;
-  std::uint64_t unwritten_bytes_max_ = 0;  ///< since the last measurement
-  std::uint64_t measured_evictions_ = 0;
-  std::uint64_t undeleted_bytes_ = 0;  ///< returned, but the next measurement may still see them
-  std::uint64_t deleted_bytes_ = 0;    ///< of those, since the last measurement
-  Tally uncommitted_;
-  DiskStatus disk_;
   std::uint64_t evictions_ = 0;
   std::unordered_set<Digest> keepers_;  ///< recent verdicts: every eviction tests the same blobs
   TimePoint keepers_since_{};

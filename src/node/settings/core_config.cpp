@@ -59,7 +59,7 @@ DistributorConfig core_config(const Config& config, std::uint64_t disk_total_byt
   core.exchange.in_flight_per_host = static_cast<std::uint32_t>(config.upstream.in_flight_per_host);
   core.inventory.quota_bytes = config.cache.max_bytes.resolve(disk_total_bytes);
   core.inventory.block_bytes = 4 * limits::KiB;
-  core.inventory.eviction.min_free_bytes = config.cache.min_free.resolve(disk_total_bytes);
+  core.inventory.disks = {{config.cache.min_free.resolve(disk_total_bytes)}};
   core.inventory.double_copy_max = config.cache.containerd_own_copy;
   return core;
 }

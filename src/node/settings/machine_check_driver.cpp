@@ -2,12 +2,14 @@
 #include "node/settings/machine_check_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "config/disk_entries.hpp"
 #include "config/validation.hpp"
 #include "http/auth/credential_store_driver.hpp"
 #include "http/client/proxy.hpp"
 #include "node/settings/credential_providers_driver.hpp"
 #include "node/settings/secret_files_driver.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/store/known_disks_driver.hpp"
 #include "node/system/address_driver.hpp"
 #include "node/system/error.hpp"
 #include "node/system/state_files_driver.hpp"
@@ -49,6 +51,7 @@ void restore_typed_paths(ConfigResult& result) {
   };
   Config& config = result.config;
   restore(config.node.data_dir);
+  std::ranges::for_each(config.cache.disks, restore);
   restore(config.upstream.docker_config);
   std::ranges::for_each(config.cluster.key_files, restore);
   restore(config.objects.access_keys_file);
@@ -100,9 +103,28 @@ void check_data_dir(ConfigResult& result) {
   const auto disk = std::filesystem::space(
       type_of_file(full) == FileType::directory ? full : full.parent_path(), error);
   const SizeOrPercent& min_free = result.config.cache.min_free;
-  if (!error && disk.capacity > 0 && !min_free.is_percent && min_free.bytes >= disk.capacity) {
+  if (!error && result.config.cache.disks.empty() && disk.capacity > 0 && !min_free.is_percent &&
+      min_free.bytes >= disk.capacity) {
     result.warn("cache.min_free", "is more than the size of the file system of " + data_dir +
                                       ", so nothing is cached or shared");
+  }
+}
+
+/// A disk that the node has used before may be in any state.
+void check_disks(ConfigResult& result) {
+  const std::vector<std::string>& entries = result.config.cache.disks;
+  if (entries.empty()) return;
+  const std::string data_dir = resolved_path(result.config.node.data_dir);
+  std::vector<std::string> places(entries.size());
+  std::ranges::transform(entries, places.begin(), resolved_path);
+  if (const std::string problem = disk_entries_problem(entries, places, data_dir); !problem.empty())
+    return result.fail("cache.disks", problem);
+  const KnownDisks known(data_dir);
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (places[i] == data_dir || known.find(entries[i]) || missing_mount_of(entries[i])) continue;
+    if (const std::string problem = directory_problem(entries[i], true); !problem.empty())
+      result.fail("cache.disks", "cannot use " + entries[i] + ": " + problem +
+                                     "; waggled's user must be able to write there");
   }
 }
 
@@ -198,6 +220,7 @@ void check_machine(ConfigResult& result) {
   restore_typed_paths(result);
   try_start_step(result, [&] { result.keys = cluster_keys(result); });
   check_data_dir(result);
+  check_disks(result);
   const Config::Ops& ops = result.config.ops;
   check_ops_socket(result, "ops.socket", ops.socket);
   check_ops_socket(result, "ops.user_socket", ops.user_socket);

@@ -1,128 +1,84 @@
-// A probe reads or writes one block past the page cache, so it reaches the device without a sync.
+// A disk whose blobs were dropped counts as unreadable until a scan has found them again.
 #include "node/store/disk_watch_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/io/descriptor_driver.hpp"
-#include "base/io/detached_thread_driver.hpp"
-#include "node/system/state_files_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "base/limits.hpp"
 
-#include <sys/syscall.h>
-#include <unistd.h>
-#include <array>
-#include <atomic>
-#include <system_error>
+#include <fmt/format.h>
+#include <sys/sysmacros.h>
+
+#include <sstream>
 #include <utility>
-
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
 
 namespace waggle::node {
 namespace {
 
-class WatchedFileOps final : public cache::PosixFileOps {
- public:
-  Result<void> sync(int file) override { return counted(PosixFileOps::sync(file)); }
-  Result<void> write_back(int file, std::uint64_t offset, std::uint64_t size, bool waits) override {
-    const auto result = PosixFileOps::write_back(file, offset, size, waits);
-    return waits ? counted(result) : result;
-  }
-  void close(int file) override {
-    static thread_local const bool is_main_thread = ::syscall(SYS_gettid) == ::getpid();
-    struct stat status {};
-    if (!is_main_thread || ::fstat(file, &status) != 0 || status.st_nlink > 0)
-      return PosixFileOps::close(file);
-    try {
-      run_detached([file] { ::close(file); });
-    } catch (const std::system_error&) {
-      PosixFileOps::close(file);
-    }
-  }
-  [[nodiscard]] std::uint64_t sync_count() const { return sync_count_; }
+constexpr auto open_stall_max = std::chrono::seconds(6);
+constexpr std::uint64_t busy_bytes_per_tick_min = 256 * limits::KiB;
 
- private:
-  Result<void> counted(Result<void> result) {
-    ++sync_count_;
-    return result;
-  }
-
-  std::atomic<std::uint64_t> sync_count_ = 0;
-};
-
-WatchedFileOps& the_watched_file_ops() {
-  static WatchedFileOps ops;
-  return ops;
-}
-
-Result<void> transfer_block(const std::string& path, bool writes) {
-  constexpr std::size_t block_bytes = 4096;
-  alignas(block_bytes) std::array<std::byte, block_bytes> block{};
-  const int flags = O_CLOEXEC | (writes ? O_WRONLY | O_CREAT : O_RDONLY);
-  for (const int mode : {O_DIRECT, 0}) {
-    const Descriptor file(::open(path.c_str(), flags | mode, 0600));
-    if (file.is_open() && (writes ? ::write(file.get(), block.data(), block.size())
-                                  : ::read(file.get(), block.data(), block.size())) >= 0)
-      return {};
-    if (errno != EINVAL || mode == 0) return last_system_error();
-  }
-  return {};
-}
-
-struct DiskProbeResult {
-  Result<void> transferred;
-  std::optional<std::uint64_t> free_bytes{};
-  bool lacks_inodes = false;
-};
-
-/// A download takes a directory and three files.
-constexpr std::uint64_t inodes_min = 4;
-
-DiskProbeResult run_disk_probe(cache::StoreDriver& store, DiskHealth::Probe probe) {
-  if (probe == DiskHealth::Probe::read) {
-    const auto read = transfer_block(store.data_dir() + "/identity", false);
-    return {read.error().value() == ENOENT ? Result<void>() : read};
-  }
-  const std::string path = store.data_dir() + "/disk-probe";
-  DiskProbeResult result{transfer_block(path, true)};
-  if (result.transferred.error().value() == ENOENT && store.restore_layout())
-    result.transferred = transfer_block(path, true);
-  struct statvfs disk {};
-  if (::statvfs(store.data_dir().c_str(), &disk) != 0) return result;
-  result.free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;
-  result.lacks_inodes = result.transferred && disk.f_files > 0 && disk.f_favail < inodes_min;
-  return result;
-}
-
-std::optional<DiskState> disk_state_of(DiskHealth::Probe probe, boost::system::error_code error) {
-  if (!error) return DiskState::healthy;
-  if (error.value() == EMFILE || error.value() == ENFILE || error.value() == ENOMEM)
-    return std::nullopt;
-  if (probe == DiskHealth::Probe::read) return DiskState::failed;
-  if (is_disk_full(error)) return DiskState::full;
-  return is_read_only(error) || error.value() == EACCES ? DiskState::read_only : DiskState::failed;
+/// From the kernel's counters, without touching the device. nullopt if it is no block device.
+std::optional<std::uint64_t> bytes_written_to(std::uint64_t device) {
+  constexpr int sectors_field = 7;
+  constexpr std::uint64_t sector_bytes = 512;
+  const auto counters = read_file(
+      fmt::format("/sys/dev/block/{}:{}/stat", major(device), minor(device)), limits::KiB);
+  std::istringstream fields(counters ? *counters : "");
+  std::uint64_t sectors = 0;
+  for (int field = 0; field < sectors_field; ++field) fields >> sectors;
+  return fields ? std::optional(sectors * sector_bytes) : std::nullopt;
 }
 
 }  // namespace
 
-cache::FileOps& watched_file_ops() { return the_watched_file_ops(); }
-
-DiskWatch::DiskWatch(const boost::asio::any_io_executor& executor, cache::StoreDriver& store,
-                     std::uint64_t free_bytes)
-    : store_(store), free_bytes_(free_bytes), timer_(executor) {}
+DiskWatch::DiskWatch(const boost::asio::any_io_executor& executor, cache::StoreDriver& files,
+                     KnownDisks& known, bool is_listed)
+    : disk_(files, known, is_listed), ops_(WatchedFileOps::of(files.disk())), timer_(executor) {
+  if (files.disk() == cache::home_disk) size_ = disk_.measure().value_or(DiskSize());
+  if (const auto earlier = known.find(files.data_dir()); earlier && size_.device == 0)
+    size_.total_bytes = earlier->total_bytes;
+}
 
 DiskWatch::~DiskWatch() {
   *alive_ = false;
   threads_.join();
 }
 
-void DiskWatch::start(std::function<void(const DiskStatus&)> on_change) {
-  on_change_ = std::move(on_change);
+void DiskWatch::begin_open() {
+  const auto result = std::make_shared<std::promise<DiskProbeResult>>();
+  opened_ = result->get_future();
+  post_task(threads_, [this, result] { result->set_value(disk_.open()); });
+}
+
+DiskProbeResult DiskWatch::end_open() {
+  DiskProbeResult result{DiskState::failed, "it does not answer"};
+  for (std::optional<std::uint64_t> count; count != ops_.stat_count();) {
+    count = ops_.stat_count();
+    if (opened_.wait_for(open_stall_max) != std::future_status::ready) continue;
+    result = opened_.get();
+    break;
+  }
+  size_ = result.size.value_or(size_);
+  is_in_catalog_ = result.found.has_value();
+  health_ = DiskHealth(result.state.value_or(DiskState::failed), result.problem);
+  reported_ = health_.status();
+  if (!is_in_catalog_ && reported_.is_readable()) reported_.reads = DiskState::failed;
+  return result;
+}
+
+void DiskWatch::start(Callbacks callbacks) {
+  callbacks_ = std::move(callbacks);
   tick();
 }
 
 void DiskWatch::tick() {
-  const std::uint64_t sync_count = the_watched_file_ops().sync_count();
-  health_.handle_tick(std::exchange(sync_count_, sync_count) != sync_count);
+  const std::uint64_t sync_count = ops_.sync_count();
+  const bool has_synced = std::exchange(sync_count_, sync_count) != sync_count;
+  // Behind a long queue, no sync ends for seconds although the device works at its full rate.
+  const auto written = health_.is_waiting() ? bytes_written_to(size_.device) : std::nullopt;
+  const auto before = std::exchange(written_bytes_, written);
+  health_.handle_tick(has_synced ||
+                      (written && before && *written - *before >= busy_bytes_per_tick_min));
   drain();
   timer_.expires_after(DiskHealth::tick_period);
   on_timer(timer_, [this, alive = alive_](boost::system::error_code canceled) {
@@ -130,27 +86,37 @@ void DiskWatch::tick() {
   });
 }
 
+void DiskWatch::handle(DiskHealth::Probe probe, DiskProbeResult result) {
+  size_ = result.size.value_or(size_);
+  if (result.found) found_ = std::move(result.found);
+  // A scan that nobody waited for, or that is outdated, must be repeated.
+  if (probe == DiskHealth::Probe::write && result.state >= DiskState::failed) found_.reset();
+  if (probe == DiskHealth::Probe::write && !is_in_catalog_ && !found_) disk_.forget();
+  if (result.size && is_in_catalog_) callbacks_.measured();
+  health_.handle_result(probe, result.state, std::move(result.problem));
+  drain();
+}
+
 void DiskWatch::drain() {
   while (const auto probe = health_.poll_probe()) {
     post_task(threads_, [this, alive = alive_, executor = timer_.get_executor(), probe = *probe] {
-      post_task(executor, [this, alive, probe, result = run_disk_probe(store_, probe)] {
-        if (!*alive) return;
-        const auto error = result.transferred.error();
-        free_bytes_ = result.free_bytes.value_or(free_bytes_);
-        if (result.free_bytes && on_measured_) on_measured_(free_bytes_);
-        if (result.lacks_inodes) {
-          health_.handle_result(probe, DiskState::full, "no inodes are free");
-        } else {
-          health_.handle_result(probe, disk_state_of(probe, error), error ? error.message() : "");
-        }
-        drain();
+      post_task(executor, [this, alive, probe, result = disk_.probe(probe)]() mutable {
+        if (*alive) handle(probe, std::move(result));
       });
     });
   }
-  if (DiskStatus status = health_.status(); status != reported_) {
-    reported_ = std::move(status);
-    on_change_(reported_);
+  DiskStatus status = health_.status();
+  if (!status.is_readable() && callbacks_.found) is_in_catalog_ = false;
+  if (status.is_readable() && !is_in_catalog_ && !found_) {
+    // A disk that cannot be scanned has failed, whatever its last probe said.
+    status.reads = DiskState::failed;
+    if (status.state < DiskState::hung) return;
   }
+  if (status != reported_) callbacks_.changed(reported_ = std::move(status));
+  if (!found_ || !reported_.is_readable()) return;
+  is_in_catalog_ = true;
+  callbacks_.found(*std::exchange(found_, std::nullopt));
+  callbacks_.measured();
 }
 
 }  // namespace waggle::node

@@ -16,7 +16,8 @@ RecoveryWork restore_catalog(TimePoint now, cache::Recovered recovered, Distribu
   for (const Digest& digest : recovered.damaged) inventory.content_damaged(now, digest);
   TimePoint order{};
   for (const auto& blob : recovered.blobs) {
-    inventory.content_found(now, blob.digest, blob.size, order += Duration{1}, blob.pinned);
+    inventory.content_found(now, blob.digest, blob.size, order += Duration{1}, blob.pinned,
+                            blob.disk);
     if (!blob.size_is_proven && blob.digest.algorithm() == DigestAlgorithm::sha256)
       work.unproven.push_back({blob.digest, blob.size});
   }
@@ -25,7 +26,7 @@ RecoveryWork restore_catalog(TimePoint now, cache::Recovered recovered, Distribu
   for (auto& partial : recovered.partials) {
     if (partial.held.all()) work.uncommitted.push_back({partial.digest, partial.origin});
     inventory.partial_found(partial.digest, partial.origin, partial.size, std::move(partial.held),
-                            order += Duration{1});
+                            order += Duration{1}, partial.disk);
   }
   return work;
 }

@@ -89,7 +89,7 @@ struct VerifyDriver::State {
     check->digest = digest;
     while (check->verdict == Verdict::unknown) {
       const std::uint64_t from = check->at;
-      auto reading = run_blocking(self->payload.readers(), [check] {
+      auto reading = run_blocking(self->payload.readers(blob->disk()), [check] {
         read_piece(*check);
         return true;
       });

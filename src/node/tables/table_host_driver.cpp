@@ -105,7 +105,7 @@ void TableHost::write_journal(objects::JournalWrite step) {
       },
       failure);
   // A write that was given up may still be running.
-  if (is_writing_ || loop_.inventory().disk().state == DiskState::hung)
+  if (is_writing_ || loop_.inventory().disks().status_of(cache::home_disk).state == DiskState::hung)
     return later([finish, failure] { finish(failure); });
   is_writing_ = true;
   post_task(payload_.committers(), [weak = std::weak_ptr(self_), file = file_, finish,

@@ -19,6 +19,7 @@ unit_programs += {'node': {'sources': files(
   'core/core_loop_test.cpp',
   'core/disk_health_test.cpp',
   'core/replica_rules_test.cpp',
+  'core/several_disks_test.cpp',
   'join/hint_book_test.cpp',
   'names/cluster_names_test.cpp',
   'names/known_members_test.cpp',

@@ -149,13 +149,14 @@ class ModelSource final : public JobSource {
     for (const mirror::TreeFile& file : listed_.files) {
       const auto found = earlier.find({file.path, file.size});
       if (found == earlier.end() || file.digest() || cached_git_file(file)) continue;
-      const std::function<bool()> compare = [&, paths = cache::StorePaths(job_.deps.data_dir)] {
+      const std::function<bool()> compare = [&] {
         // Larger ones are not in git, and would take long.
         return file.hash.empty() || file.size > mirror::marked_file_bytes_min ||
                std::ranges::any_of(found->second, [&](const Digest& blob) {
                  return mirror::has_hash(
-                     Descriptor(::open(paths.blob(blob).c_str(), O_RDONLY | O_CLOEXEC)).get(), file,
-                     {});
+                     Descriptor(::open(job_.deps.disks.path_of(blob).c_str(), O_RDONLY | O_CLOEXEC))
+                         .get(),
+                     file, {});
                });
       };
       const bool is_same = co_await run_blocking(job_.deps.workers, compare);

@@ -22,7 +22,8 @@ JobStep PublicationBlobs::wait_until_ready() {
 
 JobStep PublicationBlobs::close_cache(bool is_public) {
   if (is_closed_) co_return std::nullopt;
-  const std::function<bool()> close = std::bind_front(close_to_users, job_.deps.data_dir);
+  const std::function<bool()> close =
+      std::bind_front(close_to_users, job_.deps.disks.home().data_dir());
   is_closed_ = co_await on_worker(close);
   co_return trouble_if(is_closed_ || is_public
                            ? ""

@@ -52,7 +52,7 @@ class ObjectTableDriver::Impl final : public TableHost, public std::enable_share
         local_(deps.local),
         may_stand_alone_(may_stand_alone(deps.config)),
         calls_(executor, peer_network(), config().seed),
-        restorer_({loop_, payload_, local_, deps.files, calls_}),
+        restorer_({loop_, payload_, local_, calls_}),
         spools_(loop_, deps.writers, calls_),
         uploads_(deps.writers, calls_, payload_.calculators(), payload_.readers()),
         copies_(executor, loop_, deps.store, restorer_,

@@ -15,10 +15,6 @@
 #include <utility>
 #include <vector>
 
-namespace waggle::cache {
-class StoreDriver;
-}
-
 namespace waggle::node {
 
 struct Config;
@@ -37,7 +33,6 @@ class ObjectTableDriver final : public content::ObjectTable {
     PayloadDriver& payload;
     LocalBlobs& local;
     CacheWriters& writers;
-    cache::StoreDriver& files;
   };
   using Status = objects::TableStatus;
 

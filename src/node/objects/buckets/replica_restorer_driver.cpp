@@ -26,11 +26,11 @@ constexpr std::size_t lent_blocks_max = 128;
 constexpr std::uint64_t lent_block_bytes = objects::Message::block_bytes_max;
 
 /// Blocking. `done` with the bytes, `unknown` without a file, or `copy_failed`.
-objects::Answer read_lent_block(cache::StoreDriver& files, const PayloadDriver& payload,
-                                const objects::Message& request, Bytes& out) {
+objects::Answer read_lent_block(const PayloadDriver& payload, const objects::Message& request,
+                                Bytes& out) {
   const Digest& digest = request.pieces.front().digest;
   auto file = payload.open_anywhere(digest);
-  if (!file) file = files.open_set_aside(digest);
+  if (!file) file = payload.disks().of_damaged(digest).open_set_aside(digest);
   if (!file) return objects::Answer::unknown;
   out.resize(std::min(request.value(1), lent_block_bytes));
   if ((*file)->read(request.value(0), out)) return objects::Answer::done;
@@ -53,6 +53,7 @@ struct ReplicaRestorer::Job {
   std::shared_ptr<cache::DamagedBlob> file{};
   std::vector<Midstate> midstates{};
   Bytes fetched{};
+  cache::DiskId disk = cache::home_disk;
 
   [[nodiscard]] bool has_midstates() const {
     return midstates.size() + 1 == file->layout().chunk_count();
@@ -131,7 +132,12 @@ boost::asio::awaitable<bool> ReplicaRestorer::verify(Digest digest) {
 }
 
 boost::asio::awaitable<bool> ReplicaRestorer::restore(std::shared_ptr<Job> job) {
-  cache::StoreDriver* files = &deps_.files;
+  cache::StoreDriver* files = &deps_.payload.disks().of_damaged(job->piece.digest);
+  job->disk = files->disk();
+  // Another disk can take a whole copy.
+  if (deps_.payload.disks().count() > 1 &&
+      deps_.payload.disks().access(job->disk) != cache::DiskSet::Access::write)
+    co_return false;
   std::function<bool()> step = [job, files] {
     auto file = files->open_damaged(job->piece.digest, job->piece.size);
     if (!file) return false;
@@ -139,7 +145,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::restore(std::shared_ptr<Job> job) 
     if (auto list = files->read_midstates(job->piece.digest)) job->midstates = list->midstates;
     return true;
   };
-  bool is_good = co_await run_blocking(deps_.payload.ordered_workers(), step);
+  bool is_good = co_await run_blocking(deps_.payload.ordered_workers(job->disk), step);
   if (is_good && !job->has_midstates()) is_good = co_await find_midstates(job);
   if (!is_good) co_return false;
   std::size_t replaced_count = 0;
@@ -149,7 +155,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::restore(std::shared_ptr<Job> job) 
       const auto bytes = job->file->read_chunk(chunk);
       return bytes && job->is_good(chunk, *bytes);
     };
-    const bool is_intact = co_await run_blocking(deps_.payload.workers(), step);
+    const bool is_intact = co_await run_blocking(deps_.payload.workers(job->disk), step);
     if (is_intact) continue;
     const bool is_replaced = co_await replace_chunk(job, ChunkIndex{i});
     is_good = is_good && is_replaced;
@@ -157,23 +163,27 @@ boost::asio::awaitable<bool> ReplicaRestorer::restore(std::shared_ptr<Job> job) 
     if (!is_good && job->sources.empty()) break;
   }
   step = [job] { return job->file->finish().has_value(); };
-  if (is_good) is_good = co_await run_blocking(deps_.payload.committers(), step);
+  if (is_good) is_good = co_await run_blocking(deps_.payload.committers(job->disk), step);
   step = [job, files] {
     return files->restore(*job->file, {job->piece.digest, job->piece.size, job->midstates})
         .has_value();
   };
-  if (is_good) is_good = co_await run_blocking(deps_.payload.ordered_workers(), step);
+  if (is_good) is_good = co_await run_blocking(deps_.payload.ordered_workers(job->disk), step);
   if (!is_good) co_return false;
   logger(LogModule::objects)
       .info("replica {} is good again; {} of its {} chunks were replaced",
             job->piece.digest.to_string(), replaced_count, job->file->layout().chunk_count());
-  add_to_catalog(job->piece);
+  if (!is_stored(job->piece) &&
+      deps_.payload.disks().access(job->disk) != cache::DiskSet::Access::none) {
+    deps_.payload.disks().place(job->piece.digest, job->disk);
+    add_to_catalog(job->piece);
+  }
   co_return true;
 }
 
 boost::asio::awaitable<bool> ReplicaRestorer::find_midstates(std::shared_ptr<Job> job) {
   const std::function<bool()> compute = [job] { return job->compute_midstates(); };
-  const bool is_intact = co_await run_blocking(deps_.payload.workers(), compute);
+  const bool is_intact = co_await run_blocking(deps_.payload.workers(job->disk), compute);
   if (is_intact) co_return true;
   const std::size_t count = job->file->layout().chunk_count() - 1;
   objects::Message request{objects::Message::Kind::read_midstates};
@@ -199,7 +209,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::replace_chunk(std::shared_ptr<Job>
   const std::vector<NodeId> sources = job->sources;
   for (const NodeId& source : sources) {
     bool is_replaced = co_await fetch_chunk(job, source, chunk);
-    if (is_replaced) is_replaced = co_await run_blocking(deps_.payload.workers(), write);
+    if (is_replaced) is_replaced = co_await run_blocking(deps_.payload.workers(job->disk), write);
     if (is_replaced) co_return true;
   }
   co_return false;
@@ -226,11 +236,12 @@ boost::asio::awaitable<bool> ReplicaRestorer::fetch_chunk(std::shared_ptr<Job> j
 // containerd deletes its files when it likes, so they are no replicas.
 boost::asio::awaitable<bool> ReplicaRestorer::import(content::Piece piece) {
   const cache::BlobHandle source = co_await deps_.local.open_later(piece.digest);
-  const bool has_room = source && deps_.core.inventory().make_room(deps_.core.now(), piece.size);
+  const auto disk =
+      source ? deps_.core.inventory().find_room(deps_.core.now(), piece.size) : std::nullopt;
   deps_.core.pump();
-  if (!has_room) co_return false;
+  if (!disk) co_return false;
   const auto copy = std::make_shared<std::shared_ptr<cache::NewBlob>>();
-  const std::function<bool()> write = [source, copy, files = &deps_.files] {
+  const std::function<bool()> write = [source, copy, files = &deps_.payload.disks().at(*disk)] {
     auto blob = files->begin_new();
     if (!blob) return false;
     *copy = *std::move(blob);
@@ -242,7 +253,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::import(content::Piece piece) {
     }
     return true;
   };
-  const bool is_written = co_await run_blocking(deps_.payload.committers(), write);
+  const bool is_written = co_await run_blocking(deps_.payload.committers(*disk), write);
   if (!is_written) co_return false;
   if ((*copy)->hash().finish() != piece.digest) {
     deps_.local.report_corrupt(piece.digest, *source);
@@ -261,7 +272,8 @@ void ReplicaRestorer::add_to_catalog(const content::Piece& piece) {
   if (is_stored(piece)) return;  // a client's read has fetched it meanwhile
   deps_.payload.forget_blob(piece.digest);
   const TimePoint now = deps_.core.now();
-  deps_.core.inventory().content_found(now, piece.digest, piece.size, now);
+  deps_.core.inventory().content_found(now, piece.digest, piece.size, now, false,
+                                       deps_.payload.disk_of(piece.digest));
   deps_.core.pump();
 }
 
@@ -283,11 +295,12 @@ void ReplicaRestorer::serve(const NodeId& from, const objects::Message& request)
     });
   }
   // In order, so that the file is not being renamed.
-  auto read = run_blocking(deps_.payload.ordered_workers(),
-                           [&files = deps_.files, &payload = deps_.payload, request, reply] {
-                             reply->answer = read_lent_block(files, payload, request, reply->bytes);
-                             return true;
-                           });
+  const cache::DiskId disk = deps_.payload.disks().of_damaged(request.pieces.front().digest).disk();
+  auto read =
+      run_blocking(deps_.payload.ordered_workers(disk), [&payload = deps_.payload, request, reply] {
+        reply->answer = read_lent_block(payload, request, reply->bytes);
+        return true;
+      });
   spawn(deps_.calls.executor(), std::move(read), [send](bool /*has_run*/) { send(); });
 }
 

@@ -15,10 +15,6 @@
 #include <set>
 #include <vector>
 
-namespace waggle::cache {
-class StoreDriver;
-}
-
 namespace waggle::node {
 
 class CoreLoop;
@@ -33,7 +29,6 @@ class ReplicaRestorer {
     CoreLoop& core;
     PayloadDriver& payload;
     LocalBlobs& local;
-    cache::StoreDriver& files;
     PeerCalls& calls;
   };
   explicit ReplicaRestorer(const Deps& deps) : deps_(deps) {}

@@ -89,12 +89,15 @@ def _(context):
     node.kill9()  # it would wait for the disk
 
 
-@case(f"killed {KILLS} times while it writes, commits and evicts: what is complete is right, and nothing piles up")
-def _(context):
+def kill_while_writing(context, disk_count):
     registry = context.registry(rate=60 * MIB)
     image = context.image(registry, *[(2 + number % 3) * MIB for number in range(12)])
-    node = context.cluster(registry, 1, {"cache": {"max_bytes": QUOTA, "min_free": 0}}).nodes[0]
-    data_dir = node.config["node"]["data_dir"]
+    cluster = context.idle_cluster(registry, 1, {"cache": {"max_bytes": QUOTA, "min_free": 0}})
+    node = cluster.nodes[0]
+    if disk_count > 1:
+        node.use_disks(disk_count)
+    cluster.start()
+    places = node.directories()
     moments, busy = random.Random(8), 0
     readers = Readers(node, image, READERS)
     try:
@@ -103,8 +106,8 @@ def _(context):
             wait_for(lambda before=before: readers.right > before, 30, "a client has a blob", every=0.002)
             threading.Event().wait(moments.uniform(0, 0.05))
             node.kill9()
-            busy += is_writing(data_dir)
-            expect_equal(rotten(data_dir), [], "complete blobs with wrong bytes")
+            busy += any(map(is_writing, places))
+            expect_equal([blob for place in places for blob in rotten(place)], [], "complete blobs with wrong bytes")
             node.start().wait_ready()
     finally:
         readers.stop()
@@ -112,9 +115,20 @@ def _(context):
     expect(busy >= 0.8 * KILLS, f"{busy} of {KILLS} kills met a download or commit")
     node.kill9()
     node.start().wait_ready()
-    wait_for(lambda: not glob.glob(f"{data_dir}/midstates/*.tmp*"), 5, "temporary files are gone")
-    on_disk = sum(os.stat(path).st_blocks * 512 for path in glob.glob(f"{data_dir}/**", recursive=True) if os.path.isfile(path))
+    wait_for(lambda: not any(glob.glob(f"{place}/midstates/*.tmp*") for place in places), 5, "temporary files are gone")
+    paths = [path for place in places for path in glob.glob(f"{place}/**", recursive=True) if os.path.isfile(path)]
+    on_disk = sum(os.stat(path).st_blocks * 512 for path in paths)
     expect(on_disk <= QUOTA + 4 * MIB, f"{on_disk} bytes on disk with a quota of {QUOTA}")
+
+
+@case(f"killed {KILLS} times while it writes, commits and evicts: what is complete is right, and nothing piles up")
+def _(context):
+    kill_while_writing(context, 1)
+
+
+@case(f"killed {KILLS} times with three disks: what is complete is right, and nothing piles up")
+def _(context):
+    kill_while_writing(context, 3)
 
 
 @case("a disk that fills up while ten clients pull: all have the right bytes, and the cache works again once there is room")

@@ -31,7 +31,7 @@ NAMES = (MODEL, ARTIFACT, OBJECTS, PUBLICATION)
 class World:
     """The cache holds three mounts, four pins and two more versions."""
 
-    def __init__(self, context, seed):
+    def __init__(self, context, seed, disk_count):
         self.context, self.random = context, random.Random(seed)
         self.hub, self.registry, self.store = MockHub(context.scratch), MockRegistry(context.scratch), Store(context.scratch)
         self.repo = self.hub.add("org/model", {"a": b""})
@@ -40,6 +40,10 @@ class World:
                     "allow_local": [self.store.relay.address, self.hub.cdn.removeprefix("http://")]}
         config = merged(self.hub.config(), {"upstream": upstream, "cache": {"max_bytes": "21MiB"}})
         self.node, self.peer = start_object_nodes(context, 2, self.store, config).nodes
+        if disk_count > 1:
+            for node in (self.node, self.peer):
+                node.use_disks(disk_count)
+            restart([self.node, self.peer])
         self.directories = [f"{context.scratch.path}/{letter}" for letter in "abc"]
         for name in NAMES:
             self.push(name)
@@ -143,15 +147,18 @@ class World:
         expect(not any(os.path.ismount(directory) for directory in self.directories), "a directory is still mounted")
 
 
-def add_case(seed):
-    @case(f"seed {seed}: each directory shows the version that its command reported, and no hold, job or file is left")
+def add_case(seed, disk_count):
+    disks = f", {disk_count} disks" if disk_count > 1 else ""
+
+    @case(f"seed {seed}{disks}: each directory shows the version that its command reported, and no hold, job or file is left")
     def _(context):
         needs_mounts()
-        world = World(context, seed)
+        world = World(context, seed, disk_count)
         for _ in range(40):
             world.step()
         world.expect_no_leftovers()
 
 
 for number in range(1, 21 if IS_SOAK else 2):
-    add_case(number)
+    add_case(number, 1)
+    add_case(number, 3)

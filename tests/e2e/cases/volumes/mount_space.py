@@ -22,9 +22,10 @@ PREFIX = f"s3://{BACKED}/m/"
 
 
 def stored_mib(node):
-    """Whole MiB in the data directory. A hard link counts once."""
+    """Whole MiB in the data directory and on the disks. A hard link counts once."""
     try:
-        files = [path.lstat() for path in pathlib.Path(node.config["node"]["data_dir"]).rglob("*") if not path.is_dir()]
+        files = [path.lstat() for directory in node.directories() for path in pathlib.Path(directory).rglob("*")
+                 if not path.is_dir()]
     except FileNotFoundError:
         return None
     return sum({file.st_ino: file.st_blocks * 512 for file in files}.values()) // MIB

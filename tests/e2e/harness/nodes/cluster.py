@@ -67,6 +67,14 @@ class Node:
         """Lays `changes` over the configuration file; the daemon sees them at a reload or restart."""
         self.write_config(merged(self.config, changes))
 
+    def use_disks(self, count):
+        """Spreads the content over directories of one file system. The data directory is not among them."""
+        self.change_config({"cache": {"disks": [self._scratch.dir(self.name, f"disk{number}") for number in range(count)]}})
+
+    def directories(self):
+        """The data directory and the entries of cache.disks."""
+        return list(dict.fromkeys([self.config["node"]["data_dir"], *self.config.get("cache", {}).get("disks", [])]))
+
     def waggle(self, *words):
         """One `waggle` command against this node's unix socket."""
         return subprocess.run([program("waggle"), "--api", self.socket, *words], capture_output=True, text=True,
@@ -165,6 +173,8 @@ class Cluster:
         name, address = f"n{number}", f"{self.net}.{10 + number}"
         changes = merged(self._changes, config or {})
         node = Node(self._scratch, name, address, merged(self._base(name, address), changes))
+        if "WAGGLE_DISKS" in os.environ and "disks" not in node.config["cache"]:
+            node.use_disks(int(os.environ["WAGGLE_DISKS"]))
         self.nodes.append(node)
         return node
 

@@ -49,17 +49,31 @@ def wait_state(node, state):
     wait_for(lambda: disk_state(node) == state, 40, f"{node.name}'s disk is {state}", every=0.1)
 
 
-class SickDisk:
-    """An ext4 on a loop device as the data_dir of a node that has not started. Each fault is a context manager."""
+class LoopDisk:
+    """An ext4 on a loop device. Each fault is a context manager."""
 
-    def __init__(self, scratch, node, size=512 * MIB):
+    def __init__(self, scratch, name, place, size):
         if os.geteuid() != 0 or not shutil.which("mkfs.ext4"):
             raise Skip("needs root and e2fsprogs")
-        self.place, self._size = node.config["node"]["data_dir"], size
-        self._below = scratch.dir("below-" + node.name)
+        self.place, self._size = place, size
+        self._below = scratch.dir("below-" + name)
+        self._image = os.path.join(self._below, "disk.img")
         _mount_new(scratch, self._below + ".img", self._below, size + 128 * MIB)
-        _mount_new(scratch, os.path.join(self._below, "disk.img"), self.place, size)
-        node.change_config({"cache": {"max_bytes": "50%", "min_free": "20%"}})
+        _mount_new(scratch, self._image, self.place, size)
+
+    @contextlib.contextmanager
+    def unmounted(self):
+        """Its path then leads to the file system below."""
+        _run("umount", "--lazy", self.place)
+        try:
+            yield
+        finally:
+            _run("mount", "-o", "loop,noinit_itable", self._image, self.place)
+
+    @contextlib.contextmanager
+    def emptied(self):
+        subprocess.run(["find", self.place, "-mindepth", "1", "-delete"], capture_output=True, timeout=60)
+        yield
 
     def frozen(self):
         """Writes wait, reads work."""
@@ -127,8 +141,16 @@ class SickDisk:
         os.close(directory)
         yield
 
-    def forget_cached_pages(self):
-        for directory, _, names in os.walk(os.path.join(self.place, "blobs")):
+    def forget_cached_pages(self, store=""):
+        for directory, _, names in os.walk(os.path.join(self.place, store, "blobs")):
             for name in names:
                 with contextlib.suppress(FileNotFoundError), open(os.path.join(directory, name), "rb") as file:
                     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+class SickDisk(LoopDisk):
+    """As the data_dir of a node that has not started."""
+
+    def __init__(self, scratch, node, size=512 * MIB):
+        super().__init__(scratch, node.name, node.config["node"]["data_dir"], size)
+        node.change_config({"cache": {"max_bytes": "50%", "min_free": "20%"}})

@@ -64,7 +64,7 @@ class StuckDisk : public cache::PosixFileOps {
 class Fixture {
  public:
   explicit Fixture(cache::FileOps& disk = cache::posix_file_ops())
-      : store_(open(directory_.path, disk)), payload_(loop_.get_executor(), *store_, 2) {}
+      : store_(open(directory_.path, disk)), payload_(loop_.get_executor(), disks_, 2) {}
   ~Fixture() = default;
   Fixture(const Fixture&) = delete;
   Fixture& operator=(const Fixture&) = delete;
@@ -119,6 +119,7 @@ class Fixture {
   boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> working_{
       loop_.get_executor()};
+  cache::DiskSet disks_{*store_};
   PayloadDriver payload_;
 };
 

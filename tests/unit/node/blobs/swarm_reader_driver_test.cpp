@@ -58,7 +58,8 @@ struct ReaderFixture {
   boost::asio::io_context context;
   ops::Metrics metrics;
   CoreInput input = [](const auto&) {};
-  PayloadDriver payload{context.get_executor(), *store, 1};
+  cache::DiskSet disks{*store};
+  PayloadDriver payload{context.get_executor(), disks, 1};
   FetchDriver fetches{context.get_executor(), payload, metrics, nullptr, input,
                       transfer::MemoryScale()};
   ReadActivity activity{[] { return TimePoint{}; }};

@@ -28,7 +28,7 @@ TEST_SUITE("node/core_config") {
     config.cache.min_free = {.bytes = 777, .percent = 0, .is_percent = false};
     const DistributorConfig core = core_config(config, 10'000);
     CHECK(core.inventory.quota_bytes == 3'000);
-    CHECK(core.inventory.eviction.min_free_bytes == 777);
+    CHECK(core.inventory.disks.front().min_free_bytes == 777);
   }
 
   TEST_CASE("multicast as a broadcast mode and as a join hint are independent") {
