@@ -37,6 +37,8 @@ std::string disk_entries_problem(const std::vector<std::string>& entries,
     const std::string& entry = entries[i];
     if (!entry.starts_with('/'))
       return fmt::format("{:?} is not an absolute path; write it like /mnt/nvme0/waggle", entry);
+    if (entry.find_first_of("*{") != std::string::npos)
+      return fmt::format("{:?} is a pattern; name each directory", entry);
     if (entry.contains('\n') || places[i] == "/")
       return fmt::format("{:?} cannot be used; name a directory like /mnt/nvme0/waggle", entry);
     if (is_in_store(places[i], data_dir) || is_in_store(data_dir, places[i]))

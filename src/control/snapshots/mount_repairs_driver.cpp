@@ -79,7 +79,10 @@ asio::awaitable<std::set<Digest>> MountRepairs::check_copies(Digest manifest) {
   for (const auto& [id, volume] : table_.all()) {
     if (!volume.ready_at || volume.snapshots.empty()) continue;
     const Snapshot& first = *volume.snapshots.front();
-    if (!first.files.empty() && first.files.front().digest == manifest && Publication::of(first))
+    // With several disks, any tree may have copies. Its first blob stands for them.
+    const auto leader = std::ranges::find_if(first.files, &SnapshotEntry::size);
+    if (leader != first.files.end() && leader->digest == manifest &&
+        (Publication::of(first) || content_.payload().disks().count() > 1))
       trees.emplace(id, folders_.open_tree(id, table_.all().at(id)));
   }
   const auto sound_inodes = std::make_shared<std::map<cache::DiskId, std::set<std::uint64_t>>>();

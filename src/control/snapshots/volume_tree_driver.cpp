@@ -2,6 +2,7 @@
 #include "control/snapshots/volume_tree_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/detached_thread_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
 #include "control/snapshots/publication.hpp"
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <future>
 #include <ranges>
 
 namespace waggle::node {
@@ -90,10 +92,10 @@ std::optional<DiskId> VolumeTree::present_disk_of(const VolumeFile& file,
   return std::nullopt;
 }
 
-DiskId VolumeTree::spare_disk() const {
+DiskId VolumeTree::spare_disk(const Disks& avoided) const {
   std::pair<std::uint64_t, DiskId> best{0, home_disk};
   for (DiskId disk = 0; disk < disks_->count(); ++disk) {
-    if (!disks_->is_listed(disk) || !is_writable(disk)) continue;
+    if (!disks_->is_listed(disk) || !is_writable(disk) || avoided.contains(disk)) continue;
     if (const auto size = disks_->at(disk).disk_stats())
       best = std::max(best, {size->free_bytes, disk});
   }
@@ -101,29 +103,75 @@ DiskId VolumeTree::spare_disk() const {
 }
 
 VolumeTree::Parts VolumeTree::split(VolumeLayout layout, const Foreign& foreign,
-                                    const std::set<Digest>& renewed) const {
+                                    const std::set<Digest>& renewed, const Disks& avoided) const {
   Parts parts;
   VolumeLayout& home = parts.layouts[home_disk] = std::move(layout);
   if (!TreeLayers::read(root()) && (disks_->count() == 1 || ::access(root().c_str(), F_OK) == 0))
     return parts;
-  const DiskId spare = spare_disk();
+  const DiskId spare = spare_disk(avoided);
   for (VolumeFile& file : std::exchange(home.files, {})) {
     std::error_code ignored;
     const std::string target = std::filesystem::read_symlink(root() + "/" + file.path, ignored);
     auto disk = renewed.contains(file.blob) ? std::nullopt : present_disk_of(file, target);
+    if (disk && avoided.contains(*disk)) disk.reset();
     const auto source = disks_->find(file.blob);
     if (file.size == 0) disk = home_disk;
     if (!disk && !source && !foreign.contains(file.blob) && !target.empty()) {
       home.links[file.path] = target;  // until its blob is back
       continue;
     }
-    parts.has_new_places = parts.has_new_places || !disk;
-    if (!disk) disk = source && is_writable(*source) ? *source : spare;
+    if (!disk)
+      disk = source && is_writable(*source) && !avoided.contains(*source) ? *source : spare;
     if (*disk != home_disk) home.links[file.path] = root_on(*disk, id_) + "/" + file.path;
     parts.layouts[*disk].add_parents(file.path);
     parts.layouts[*disk].files.push_back(std::move(file));
   }
   return parts;
+}
+
+bool VolumeTree::hides_files(const Parts& parts, DiskId disk) const {
+  const std::string layer = root_on(disk, id_);
+  return std::ranges::any_of(parts.layouts, [&](const auto& part) {
+    return part.first != disk &&
+           std::ranges::any_of(part.second.files, [&](const VolumeFile& file) {
+             return ::access((layer + "/" + file.path).c_str(), F_OK) == 0;
+           });
+  });
+}
+
+VolumeTree::Outcome VolumeTree::work_on(DiskId disk, const VolumeLayout& layout,
+                                        std::function<Outcome(const TreeLayer&)> work) const {
+  if (disk == home_disk) return work(layer_on(disk, layout));
+  const auto done = std::make_shared<std::promise<Outcome>>();
+  auto outcome = done->get_future();
+  try {
+    run_detached([tree = *this, disk, layout, work = std::move(work), done] {
+      if (!layout.files.empty()) tree.make_folder_on(disk);
+      done->set_value(work(tree.layer_on(disk, layout)));
+    });
+  } catch (const std::system_error&) {
+    return {"waggled cannot start a thread; raise its limit of tasks"};
+  }
+  while (outcome.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+    if (!is_writable(disk)) return {"the disk of " + disks_->at(disk).data_dir() + " has stopped"};
+  }
+  return outcome.get();
+}
+
+VolumeTree::Outcome VolumeTree::build_anywhere(const VolumeLayout& whole, const Foreign& foreign,
+                                               const std::string& sibling,
+                                               const std::set<Digest>& renewed,
+                                               bool has_changed) const {
+  for (Disks avoided;;) {
+    const Parts parts = split(whole, foreign, renewed, avoided);
+    const std::size_t count = avoided.size();
+    for (const auto& [disk, layout] : parts.layouts) {
+      if (!is_writable(disk) && hides_files(parts, disk)) avoided.insert(disk);
+    }
+    if (avoided.size() > count) continue;
+    Outcome outcome = build(parts, avoided, foreign, sibling, renewed, has_changed);
+    if (avoided.size() == count || !disks_->is_listed(spare_disk(avoided))) return outcome;
+  }
 }
 
 void VolumeTree::make_folder_on(DiskId disk) const {
@@ -136,13 +184,16 @@ void VolumeTree::make_folder_on(DiskId disk) const {
 }
 
 VolumeTree::Outcome VolumeTree::build(const Foreign& foreign, const std::string& sibling) const {
-  VolumeLayout layout = read_layout();
+  const VolumeLayout layout = read_layout();
   if (!layout.problem.empty()) return {layout.problem};
-  const Descriptor lock = disks_->count() > 1 ? lock_folder_of(root()) : Descriptor();
-  return build(split(std::move(layout), foreign, {}), foreign, sibling, {}, false);
+  if (disks_->count() == 1 && !TreeLayers::read(root()))
+    return layer_on(home_disk, layout)
+        .build(foreign, sibling.empty() ? "" : root_on(home_disk, sibling), {});
+  const Descriptor lock = lock_folder_of(root());
+  return build_anywhere(layout, foreign, sibling, {}, false);
 }
 
-VolumeTree::Outcome VolumeTree::build(const Parts& parts, const Foreign& foreign,
+VolumeTree::Outcome VolumeTree::build(const Parts& parts, Disks& failed, const Foreign& foreign,
                                       const std::string& sibling, const std::set<Digest>& renewed,
                                       bool has_changed) const {
   Outcome all;
@@ -152,13 +203,29 @@ VolumeTree::Outcome VolumeTree::build(const Parts& parts, const Foreign& foreign
   for (const auto& [disk, layout] : parts.layouts | std::views::reverse) {
     if (disk != home_disk) layers.roots.push_back(root_on(disk, id_));
     if (!is_writable(disk)) continue;
-    if (disk != home_disk) make_folder_on(disk);
-    Outcome one = layer_on(disk, layout)
-                      .build(foreign, sibling.empty() ? "" : root_on(disk, sibling), renewed);
+    const mode_t mode = mode_at(root_on(disk, id_));
+    Outcome one =
+        work_on(disk, layout,
+                [foreign, renewed, other = sibling.empty() ? "" : root_on(disk, sibling)](
+                    const TreeLayer& layer) { return layer.build(foreign, other, renewed); });
+    if (disk != home_disk && !one.problem.empty() && one.damaged.empty()) {
+      failed.insert(disk);
+      return one;
+    }
     if (all.problem.empty()) all.problem = std::move(one.problem);
     all.damaged.merge(one.damaged);
     all.unplanned_bytes += one.unplanned_bytes;
     all.has_added = all.has_added || one.has_added;
+    has_changed = has_changed || mode_at(root_on(disk, id_)) != mode;
+  }
+  for (DiskId disk = 1; disk < disks_->count(); ++disk) {
+    const std::string unused = root_on(disk, id_);
+    if (parts.layouts.contains(disk) || !is_writable(disk) || ::access(unused.c_str(), F_OK) != 0)
+      continue;
+    static_cast<void>(work_on(disk, {}, [unused](const TreeLayer& /*layer*/) {
+      TreeLayer::remove(unused);
+      return Outcome();
+    }));
   }
   if (earlier ? !has_changed && !all.has_added && earlier->roots == layers.roots
               : layers.roots.empty())
@@ -188,20 +255,21 @@ VolumeTree::Outcome VolumeTree::repair(const std::set<Digest>& blobs, bool is_ov
                       : layer_on(home_disk, whole).relink(blobs);
   const Descriptor lock = lock_folder_of(root());
   const Parts present = split(whole, {}, {});
-  if (blobs.empty() && !present.has_new_places) return {};
   // A file that is repaired in place is right in every mount at once.
   std::set<Digest> renewed;
   for (const auto& [disk, layout] : present.layouts) {
     if (is_writable(disk)) {
-      renewed.insert_range(layer_on(disk, layout).rewrite(blobs).damaged | std::views::keys);
-      continue;
+      const Outcome rewritten =
+          work_on(disk, layout, [blobs](const TreeLayer& layer) { return layer.rewrite(blobs); });
+      renewed.insert_range(rewritten.damaged | std::views::keys);
+      if (rewritten.problem.empty() || !rewritten.damaged.empty()) continue;
     }
     for (const VolumeFile& file : layout.files) {
       if (blobs.contains(file.blob) && disks_->find(file.blob) != disk) renewed.insert(file.blob);
     }
   }
   // An overlay may also show a disk as it was before it failed.
-  Outcome outcome = build(split(whole, {}, renewed), {}, "", renewed, true);
+  Outcome outcome = build_anywhere(whole, {}, "", renewed, !blobs.empty());
   if (selinux_label_of(root()) == container_label) static_cast<void>(label_for_containers());
   return outcome;
 }

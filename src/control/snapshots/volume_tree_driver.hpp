@@ -63,9 +63,9 @@ class VolumeTree {
   /// What belongs on each disk.
   struct Parts {
     std::map<cache::DiskId, VolumeLayout> layouts;
-    bool has_new_places = false;
   };
   using Foreign = std::map<Digest, cache::BlobHandle>;
+  using Disks = std::set<cache::DiskId>;
 
   [[nodiscard]] std::string root_on(cache::DiskId disk, const std::string& id) const {
     return volumes_directory_of(*disks_, disk) + "/" + id + "/tree";
@@ -78,16 +78,26 @@ class VolumeTree {
     return disk == cache::home_disk || disks_->access(disk) == cache::DiskSet::Access::write;
   }
   [[nodiscard]] VolumeLayout read_layout() const;
-  /// A file stays where it is, unless its blob is among `renewed`.
+  /// A file stays where it is, unless its blob is among `renewed` or its disk among `avoided`.
   [[nodiscard]] Parts split(VolumeLayout layout, const Foreign& foreign,
-                            const std::set<Digest>& renewed) const;
+                            const std::set<Digest>& renewed, const Disks& avoided = {}) const;
+  /// True if the layer on that disk has a file that now belongs elsewhere, and would hide it.
+  [[nodiscard]] bool hides_files(const Parts& parts, cache::DiskId disk) const;
   /// The readable disk whose layer has the file.
   /// @param target  of the tree's link; empty if the tree has none there
   [[nodiscard]] std::optional<cache::DiskId> present_disk_of(const VolumeFile& file,
                                                              const std::string& target) const;
   /// For copies of blobs that cannot be linked: the writable disk with the most free space.
-  [[nodiscard]] cache::DiskId spare_disk() const;
-  [[nodiscard]] Outcome build(const Parts& parts, const Foreign& foreign,
+  [[nodiscard]] cache::DiskId spare_disk(const Disks& avoided) const;
+  /// Runs `work` on that disk's layer, and gives it up when the disk stops taking writes.
+  [[nodiscard]] Outcome work_on(cache::DiskId disk, const VolumeLayout& layout,
+                                std::function<Outcome(const TreeLayer&)> work) const;
+  /// Builds all layers. If one cannot be written, its files go to other disks.
+  [[nodiscard]] Outcome build_anywhere(const VolumeLayout& whole, const Foreign& foreign,
+                                       const std::string& sibling, const std::set<Digest>& renewed,
+                                       bool has_changed) const;
+  /// @param failed  gets the disks whose layers could not be written
+  [[nodiscard]] Outcome build(const Parts& parts, Disks& failed, const Foreign& foreign,
                               const std::string& sibling, const std::set<Digest>& renewed,
                               bool has_changed) const;
   /// Makes the volume's folder on another disk, no more open than the one in the data directory.

@@ -67,6 +67,7 @@ void DataStore::add_disk(const std::string& path, bool is_listed) {
 }
 
 void DataStore::open_disks(const ConfigResult& config) {
+  if (disks_->count() > 1) known_->load_id();
   const KnownDiskMap earlier = known_->all();
   scans_.resize(stores_.size());
   for (DiskId disk = 1; disk < disks_->count(); ++disk) watches_[disk]->begin_open();
@@ -78,7 +79,8 @@ void DataStore::open_disks(const ConfigResult& config) {
     const std::string refusal = "cannot use " + path + ": " + opened.problem;
     if (opened.is_taken)
       fail_key(config, "cache.disks", refusal + "; give each node a directory of its own");
-    if (opened.state <= DiskState::full || earlier.contains(path) || missing_mount_of(path))
+    if (opened.state <= DiskState::full || earlier.contains(path) || opened.has_foreign_blobs ||
+        missing_mount_of(path))
       continue;
     known_->set(path, std::nullopt);
     fail_key(config, "cache.disks", refusal + "; waggled's user must be able to write there");

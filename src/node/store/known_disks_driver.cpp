@@ -1,6 +1,7 @@
 // File systems are told apart by their device numbers.
 #include "node/store/known_disks_driver.hpp"
 
+#include "base/bytes.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "config/disk_entries.hpp"
@@ -12,6 +13,7 @@
 #include <memory>
 
 #include <mntent.h>
+#include <sodium.h>
 #include <sys/stat.h>
 
 namespace waggle::node {
@@ -57,6 +59,26 @@ std::optional<std::string> missing_mount_of(const std::string& directory) {
 KnownDisks::KnownDisks(const std::string& data_dir) : data_dir_(resolved_path(data_dir)) {
   if (const auto text = read_file(data_dir_ + known_disks_name, limits::MiB, PipeTimeouts{}))
     disks_ = decode_known_disks(*text);
+}
+
+void KnownDisks::load_id() {
+  const std::string path = data_dir_ + "/store-id";
+  if (const auto text = read_file(path, limits::KiB, PipeTimeouts{}))
+    id_ = text->substr(0, text->find('\n'));
+  if (!id_.empty()) return;
+  std::array<std::byte, 16> random{};
+  randombytes_buf(random.data(), random.size());
+  id_ = to_hex(random);
+  static_cast<void>(write_file_atomically(path, id_ + "\n", 0644));
+}
+
+bool KnownDisks::has_foreign_blobs(const std::string& path, const std::string& marker) const {
+  if (marker.empty() ? find(path).has_value() : marker.ends_with("\n" + id_ + "\n")) return false;
+  return std::ranges::any_of(std::array{"/blobs/sha256", "/blobs/sha512", "/partial"},
+                             [&path](const char* folder) {
+                               std::error_code error;
+                               return !std::filesystem::is_empty(path + folder, error) && !error;
+                             });
 }
 
 KnownDiskMap KnownDisks::all() const {

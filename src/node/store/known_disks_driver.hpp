@@ -33,10 +33,16 @@ class KnownDisks {
   [[nodiscard]] std::string other_owner_of(const std::string& path,
                                            const std::string& marker) const;
   /// The text of the marker on this node's disks.
-  [[nodiscard]] std::string marker() const { return data_dir_ + "\n"; }
+  [[nodiscard]] std::string marker() const { return data_dir_ + "\n" + id_ + "\n"; }
+  /// Reads or creates data_dir/store-id. Call it before any other thread uses the object.
+  void load_id();
+  /// True if the disk has blobs that were stored with another data directory. Only that knows who
+  /// may read them.
+  [[nodiscard]] bool has_foreign_blobs(const std::string& path, const std::string& marker) const;
 
  private:
   std::string data_dir_;
+  std::string id_;
   std::mutex file_mutex_;
   mutable std::mutex mutex_;  // guards the next; not held while the file is written
   KnownDiskMap disks_;

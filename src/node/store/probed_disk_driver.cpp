@@ -139,6 +139,7 @@ DiskProbeResult ProbedDisk::open() {
 
 Result<bool> ProbedDisk::is_in_place() {
   if (is_home()) return true;
+  if (const auto size = measure(); size && size->device != device_) return false;
   if (!is_retired()) return files_.is_attached();
   const auto marker = read_file(files_.paths().marker(), limits::MiB, PipeTimeouts{});
   return marker && *marker == known_.marker();
@@ -171,6 +172,7 @@ DiskProbeResult ProbedDisk::take_into_use(bool may_clean) {
   }
   if (!is_home())
     known_.set(path(), KnownDisk{is_listed_, known_.site_of(path()), result.size->total_bytes});
+  device_ = result.size->device;
   result.found = *std::move(found);
   is_in_use_ = true;
   return result;
@@ -191,6 +193,13 @@ DiskProbeResult ProbedDisk::attach() {
   if (const std::string owner = known_.other_owner_of(path(), found.marker.value_or(""));
       !owner.empty())
     return missing_because("it belongs to the node whose node.data_dir is " + owner, true);
+  if (known_.has_foreign_blobs(path(), found.marker.value_or(""))) {
+    return {.state = DiskState::missing,
+            .problem =
+                "its content belongs to a lost or unmounted node.data_dir; bring that back, or "
+                "delete blobs/ and partial/ here",
+            .has_foreign_blobs = true};
+  }
   if (is_retired())
     return found.marker == known_.marker() ? probe_writes()
                                            : missing_because("it is no longer this node's");

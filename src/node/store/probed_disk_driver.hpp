@@ -45,6 +45,7 @@ struct DiskProbeResult {
   std::optional<DiskSize> size{};
   std::optional<cache::Recovered> found{};  ///< the disk has been taken into use, and has this
   bool is_taken = false;                    ///< by another node
+  bool has_foreign_blobs = false;
 };
 
 /// Thread-safe. Its calls block, and may never return.
@@ -77,7 +78,8 @@ class ProbedDisk {
   KnownDisks& known_;
   const bool is_listed_;
   std::atomic<bool> is_in_use_;
-  std::mutex write_probe_mutex_;
+  std::mutex write_probe_mutex_;  // guards the next
+  std::uint64_t device_ = 0;      ///< when it was taken into use
 };
 
 }  // namespace waggle::node

@@ -1,13 +1,12 @@
 """One of three disks fails: while the node is idle, during a download, and between two starts."""
 
-import contextlib
 import functools
 import hashlib
 import os
 
 from harness.buckets.replicas import create_bucket, expect_readable, put_objects, says_replicated
 from harness.clients.basic import http_get
-from harness.clients.hub_clients import file_url, hashes_in, hashes_of
+from harness.clients.hub_clients import file_url
 from harness.mocks.mock_hub import MockHub
 from harness.nodes.disk_list import add_disks, blobs_in, disk_rows, entry_of, wait_disk
 from harness.operations.commands import cached, finish, hashes, restart, run, start
@@ -18,21 +17,11 @@ from harness.runner.process import wait_for
 from harness.servers.objects import idle_nodes
 
 from ..volumes.mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, mounts
-from .several_disks import add_model, findings
+from .several_disks import add_model, cached_files, findings, shows
 
 STATES = {"read_only": ["read-only"], "frozen": ["hung"], "hanging": ["hung"], "unmounted": ["missing"],
           "dead": ["failed", "missing"], "emptied": ["healthy"]}
 LOSSES = ("unmounted", "dead", "emptied")
-
-
-def shows(directory, repo):
-    with contextlib.suppress(OSError):
-        return hashes_in(directory + "/") == hashes_of(repo)
-    return False
-
-
-def held_on(disks):
-    return {blob for disk in disks for blob in blobs_in(entry_of(disk))}
 
 
 def outlive(context, fault, is_stopped):
@@ -63,7 +52,7 @@ def outlive(context, fault, is_stopped):
         wait_disk(node, sick, *STATES[fault])
         expect_equal((node.api("status")["id"], node.api("status")["cache"]["disk_state"]), (identity, "healthy"), "the node")
         wanted = hashes(shared) | hashes(own) | replicas
-        wait_for(lambda: wanted <= cached(node) and wanted <= held_on(others if fault == "dead" else disks), 90,
+        wait_for(lambda: wanted <= cached(node) and wanted <= cached_files(others if fault == "dead" else disks), 90,
                  "pins, mounts and replicas are whole", every=0.2)
         for name in ("bound", "linked", "volume"):
             wait_for(functools.partial(shows, f"{places}/{name}", shared), 60, f"{name} has the files", every=0.2)
@@ -80,7 +69,7 @@ def outlive(context, fault, is_stopped):
             expect_equal(os.listdir(sick.place), [], "the files on the boot disk")
     if fault != "dead":
         wait_disk(node, sick, "healthy")
-        wait_for(lambda: sum(len(blobs_in(entry_of(disk))) for disk in disks) == len(held_on(disks)), 30, "no blob lies twice")
+        wait_for(lambda: sum(len(blobs_in(entry_of(disk))) for disk in disks) == len(cached_files(disks)), 30, "no blob lies twice")
     peer.stop()
     expect_readable(node, contents)
     expect(all(shows(f"{places}/{name}", shared) for name in ("bound", "linked", "volume")), "a mount has lost files")

@@ -1,5 +1,6 @@
 """cache.disks: a model on three file systems, and the list itself."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -13,13 +14,14 @@ from harness.mocks.mock_hub import MockHub
 from harness.nodes.cluster import program
 from harness.nodes.disk_list import add_disks, blobs_in, disk_rows, entry_of, wait_disk
 from harness.nodes.sick_disk import LoopDisk
-from harness.operations.commands import restart, run, run_json
+from harness.operations.commands import cached, restart, run, run_json
 from harness.operations.csi_client import OK, CsiDriver
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
 from harness.servers.objects import idle_nodes
 
+from ..publications.publish_damage import flip_bit
 from ..volumes.mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, expect_read_only, mounts
 
 
@@ -159,7 +161,8 @@ def _(context):
     pathlib.Path(plain := f"{context.scratch.path}/file").touch()
     for disks, word in (([disk, disk + "//"], "duplicate"), ([disk, alias], "duplicate"), ([disk + "/a", disk], "nested"),
                         ([alias + "/a", disk], "nested"), ([data_dir + "/blobs"], "nested"), (["disk"], "absolute"),
-                        ([disk, "~/disk"], "absolute"), ([plain], "not a directory"), ([disk + "/a/b"], "does not exist")):
+                        ([disk, "~/disk"], "absolute"), ([disk + "/*"], "pattern"),
+                        ([plain], "not a directory"), ([disk + "/a/b"], "does not exist")):
         expect(word in (error := refusal_of(node, disks)), f"{disks}: {error}")
     sick = LoopDisk(context.scratch, "sick", context.scratch.dir("sick"), 16 * MIB)
     with sick.mounted_read_only():
@@ -187,3 +190,62 @@ def _(context):
     expect_equal(node.metrics().total("waggle_cache_disk_state", disk=entry_of(disks[0]), state="missing"), 1, "the metric")
     wait_disk(node, LoopDisk(context.scratch, "new", disks[0].place, 64 * MIB), "healthy")
     expect(node.api("status")["cache"]["max_bytes"] > 70 * MIB, "the quota has not grown")
+
+
+def start_on_disks(context):
+    hub = MockHub(context.scratch)
+    repo = add_model(hub)
+    cluster = context.idle_cluster(hub, 1, hub.config())
+    disks = add_disks(context.scratch, cluster.nodes[0])
+    run(cluster.start().nodes[0], "warm", MODEL)
+    return cluster.nodes[0], disks, repo, context.scratch.dir("mount")
+
+
+def shows(directory, repo):
+    with contextlib.suppress(OSError):
+        return hashes_in(directory + "/") == hashes_of(repo)
+    return False
+
+
+@case("without the data directory that knew their readers, the blobs on the disks are kept but not served")
+def _(context):
+    node, disks, _, _ = start_on_disks(context)
+    node.stop()
+    data_dir, blobs = node.directories()[0], cached_files(disks)
+    os.rename(data_dir, data_dir + ".away")
+    restart([node])
+    expect_equal((cached(node), {row["state"] for row in disk_rows(node).values()}), (set(), {"missing"}), "blobs and disks")
+    node.stop()
+    shutil.rmtree(data_dir)
+    os.rename(data_dir + ".away", data_dir)
+    restart([node])
+    expect_equal(cached(node), blobs, "the blobs once it is back")
+
+
+def cached_files(disks):
+    return {blob for disk in disks for blob in blobs_in(entry_of(disk))}
+
+
+for fault_name in ("frozen", "read_only", "filled"):
+    @case(f"a mount right after a disk has become {fault_name} does without that disk")
+    def _(context, fault=fault_name):
+        node, disks, repo, mount = start_on_disks(context)
+        with getattr(disks[0], fault)():
+            expect_equal((node.waggle("mount", MODEL, mount).stderr.count("cannot"), shows(mount, repo)), (0, True), "the mount")
+
+
+@case("a corrupt file on a read-only disk, and a corrupt copy of one, are replaced in the mount")
+def _(context):
+    node, disks, repo, mount = start_on_disks(context)
+    run(node, "mount", MODEL, mount)
+    flip_bit(next(pathlib.Path(entry_of(disks[-1])).glob("volumes/*/tree/weights/*")), MIB)
+    with disks[-1].read_only():
+        wait_disk(node, disks[-1], "read-only")
+        run(node, "verify", status=1)
+        wait_for(lambda: shows(mount, repo), 60, "the mount is right", every=0.5)
+    wait_disk(node, disks[-1], "healthy")
+    wait_for(lambda: not list(pathlib.Path(entry_of(disks[-1])).glob("volumes/*/tree")), 30, "the unused layer is gone")
+    files = [path for disk in disks for path in pathlib.Path(entry_of(disk)).glob("volumes/*/tree/weights/*")]
+    flip_bit(next(path for path in files if path.stat().st_nlink == 1), MIB)
+    run(node, "verify", status=1)
+    wait_for(lambda: shows(mount, repo), 60, "the copy is right", every=0.5)
