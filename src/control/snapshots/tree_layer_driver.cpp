@@ -165,9 +165,9 @@ std::set<Digest> TreeLayer::damaged_copies(std::set<std::uint64_t>& sound_inodes
     const std::string path = root_ + "/" + file.path;
     struct stat status {};
     if (file.size == 0 || ::lstat(path.c_str(), &status) != 0 ||
-        sound_inodes.contains(status.st_ino) || status.st_ino == files_.inode_of(file.blob))
+        sound_inodes.contains(status.st_ino) || files_.is_blob(file, path))
       continue;
-    const int error = files_.verify(file, path);
+    const int error = files_.strict().verify(file, path);
     if (error == 0) sound_inodes.insert(status.st_ino);
     if (error == EBADMSG) blobs.insert(file.blob);
   }
@@ -210,7 +210,7 @@ TreeLayer::Outcome TreeLayer::rewrite(const std::set<Digest>& blobs) const {
 }
 
 std::string TreeLayer::label_for_containers() const {
-  if (selinux_label_of(root_).empty()) return {};
+  if (::access(root_.c_str(), F_OK) != 0) return {};
   bool is_labeled = set_container_label(root_);
   std::error_code error;
   for (std::filesystem::recursive_directory_iterator entry(root_, error), end;

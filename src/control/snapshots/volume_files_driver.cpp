@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <filesystem>
 #include <mutex>
 
 namespace waggle::node {
@@ -63,6 +64,11 @@ std::uint64_t VolumeFiles::inode_of(const Digest& blob) const {
   return ::stat(disks_->path_of(blob).c_str(), &status) == 0 ? status.st_ino : 0;
 }
 
+bool VolumeFiles::is_blob(const VolumeFile& file, const std::string& path) const {
+  std::error_code error;
+  return std::filesystem::equivalent(path, disks_->path_of(file.blob), error);
+}
+
 int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
   struct stat status {};
   if (::lstat(path.c_str(), &status) != 0) return errno;
@@ -72,7 +78,7 @@ int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
   cache::FileStat times;
   times.modified_ns = status.st_mtim.tv_nsec;
   const bool is_marked = times.is_unchanged() && (status.st_mode & 0777) == mode;
-  const bool is_copy = file.offset || (file.is_executable && status.st_ino != inode_of(file.blob));
+  const bool is_copy = file.offset || (file.is_executable && !is_blob(file, path));
   // A copy has no reader that checks it, and a damaged program may do any harm before the scrub
   // comes.
   if (is_marked && !hashes_all_ && !is_copy && file.is_executable != true) return 0;
@@ -111,8 +117,7 @@ int VolumeFiles::copy_blob(const VolumeFile& file, const std::string& path) cons
 }
 
 int VolumeFiles::rewrite(const VolumeFile& file, const std::string& path) const {
-  const VolumeFiles strict(*disks_, true, is_cancelled_);
-  if (const int error = strict.verify(file, path); error != EBADMSG) return error;
+  if (const int error = strict().verify(file, path); error != EBADMSG) return error;
   const auto blob = cache::BlobFile::open(cache::posix_file_ops(), disks_->path_of(file.blob),
                                           cache::BlobFile::Store::own);
   if (!blob) return EBADMSG;
@@ -125,7 +130,7 @@ int VolumeFiles::rewrite(const VolumeFile& file, const std::string& path) const 
   if (::ftruncate(target.get(), static_cast<off_t>(file.size)) != 0 ||
       ::fdatasync(target.get()) != 0)
     return errno;
-  return strict.verify(file, path);
+  return strict().verify(file, path);
 }
 
 VolumeFiles::Placed VolumeFiles::place(const VolumeFile& file, const std::string& path,

@@ -35,6 +35,10 @@ class VolumeFiles {
   [[nodiscard]] int verify(const VolumeFile& file, const std::string& path) const;
   [[nodiscard]] static int write_text(const std::string& path, std::string_view text);
 
+  /// The same, but the mark of a verified blob does not count.
+  [[nodiscard]] VolumeFiles strict() const { return {*disks_, true, is_cancelled_}; }
+  /// True if the path is a hard link to the cache's file.
+  [[nodiscard]] bool is_blob(const VolumeFile& file, const std::string& path) const;
   /// 0 if the cache has no such file.
   [[nodiscard]] std::uint64_t inode_of(const Digest& blob) const;
 

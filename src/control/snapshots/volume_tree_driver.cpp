@@ -275,6 +275,7 @@ VolumeTree::Outcome VolumeTree::repair(const std::set<Digest>& blobs, bool is_ov
 }
 
 std::string VolumeTree::label_for_containers() const {
+  if (selinux_label_of(disks_->home().data_dir()).empty()) return {};
   std::string problem;
   for (DiskId disk = 0; disk < disks_->count() && problem.empty(); ++disk) {
     if (is_writable(disk)) problem = layer_on(disk, VolumeLayout()).label_for_containers();
