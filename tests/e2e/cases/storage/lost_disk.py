@@ -69,7 +69,8 @@ def outlive(context, fault, is_stopped):
             expect_equal(os.listdir(sick.place), [], "the files on the boot disk")
     if fault != "dead":
         wait_disk(node, sick, "healthy")
-        wait_for(lambda: sum(len(blobs_in(entry_of(disk))) for disk in disks) == len(cached_files(disks)), 30, "no blob lies twice")
+        wait_for(lambda: sum(len(blobs_in(entry_of(disk))) for disk in disks) == len(cached_files(disks)), 30,
+                 "no blob lies twice")
     peer.stop()
     expect_readable(node, contents)
     expect(all(shows(f"{places}/{name}", shared) for name in ("bound", "linked", "volume")), "a mount has lost files")

@@ -56,7 +56,7 @@ def _(context):
     disks = add_disks(scratch, node, size=64 * MIB)
     cluster.start()
     run(node, "warm", "--pin", MODEL)
-    expect_equal((blobs_in(node.directories()[0]), hub.file_bytes()), ({}, repo.size()), "the data directory, and the Hub's bytes")
+    expect_equal((blobs_in(node.directories()[0]), hub.file_bytes()), ({}, repo.size()), "data_dir, and the Hub's bytes")
     expect(all(entry_of(disk) in run(node, "status").stdout for disk in disks), "the status lacks a disk")
     before = used_bytes(node)
     bound, linked, volume = (f"{scratch.dir('places')}/{name}" for name in ("bound", "linked", "volume"))
