@@ -1,13 +1,12 @@
 // An entry may lie in the data directory or contain it, as long as no folder of a store is shared.
 #include "config/disk_entries.hpp"
 
-#include "cache/disk_id.hpp"
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
+#include <ranges>
+#include <string_view>
 
 namespace waggle::node {
 namespace {
@@ -24,15 +23,24 @@ bool is_in_store(const std::string& path, const std::string& store) {
 }  // namespace
 
 std::string normal_path(const std::string& path) {
-  const std::filesystem::path normal = std::filesystem::path(path).lexically_normal();
-  return normal.has_filename() ? normal : normal.parent_path();
+  if (!path.starts_with('/')) return path;
+  std::string normal;
+  for (const auto range : std::views::split(path, '/')) {
+    const std::string_view part(range);
+    if (part == "..") {
+      normal.resize(normal.empty() ? 0 : normal.rfind('/'));
+    } else if (!part.empty() && part != ".") {
+      normal.append("/").append(part);
+    }
+  }
+  return normal.empty() ? "/" : normal;
 }
 
 std::string disk_entries_problem(const std::vector<std::string>& entries,
                                  const std::vector<std::string>& places,
                                  const std::string& data_dir) {
-  if (entries.size() > cache::listed_disks_max)
-    return fmt::format("has {} entries; the limit is {}", entries.size(), cache::listed_disks_max);
+  if (entries.size() > disk_entries_max)
+    return fmt::format("has {} entries; the limit is {}", entries.size(), disk_entries_max);
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const std::string& entry = entries[i];
     if (!entry.starts_with('/'))

@@ -1,12 +1,15 @@
 // The rules for the entries of cache.disks that need no look at the machine.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
 namespace waggle::node {
 
-/// Without dots, doubled slashes and a slash at the end.
+inline constexpr std::size_t disk_entries_max = 64;
+
+/// Without dots, doubled slashes and a slash at the end. A relative path stays as it is.
 [[nodiscard]] std::string normal_path(const std::string& path);
 
 /// Why these entries cannot be used together; empty if they can.

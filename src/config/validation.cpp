@@ -138,7 +138,7 @@ void validate_cache(ConfigResult& result) {
     cache.scrub = Config::Cache().scrub;
     result.warn("cache.scrub", "a period below 1s would keep the node busy; using the default, 7d");
   }
-  for (std::string& disk : cache.disks) disk = disk.starts_with('/') ? normal_path(disk) : disk;
+  for (std::string& disk : cache.disks) disk = normal_path(disk);
   const std::string problem =
       disk_entries_problem(cache.disks, cache.disks, normal_path(result.config.node.data_dir));
   if (!problem.empty()) result.fail("cache.disks", problem);

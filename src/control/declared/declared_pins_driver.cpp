@@ -4,6 +4,7 @@
 #include "control/declared/pin_reporter_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
+#include "k8s/api_paths.hpp"
 #include "k8s/json_fields.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
@@ -48,7 +49,8 @@ void DeclaredPins::start() {
     k8s::ApiConfig api = *api_config_;
     api.only_metadata = true;
     own_node_ = std::make_unique<k8s::Collection<k8s::Labels>>(
-        deps_.executor, api, "/api/v1/nodes?fieldSelector=metadata.name%3D" + pod_.node,
+        deps_.executor, api,
+        std::string(k8s::nodes_path) + "?fieldSelector=metadata.name%3D" + pod_.node,
         read_own_labels);
     deps_.reports.report_pins_with([this] {
       // Just after the start, the reporter had better keep the last report.

@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "k8s/api_paths.hpp"
 #include "k8s/error.hpp"
 #include "k8s/json_fields.hpp"
 #include "naming/secret_authorization.hpp"
@@ -84,7 +85,7 @@ PinJobs::Failure PinJobs::read_source(PinKey key, std::string hash, Access* acce
 
 PinJobs::Failure PinJobs::read_secret(PinKey key, std::string name, Access* access) {
   const std::string space = key.namespace_name();
-  const auto secret = co_await get("/api/v1/namespaces/" + space + "/secrets/" + name);
+  const auto secret = co_await get(k8s::secret_path(space, name));
   if (secret.error() == k8s::K8sError::forbidden)
     co_return PinProblem{
         FailureCause::denied,

@@ -3,6 +3,7 @@
 
 #include "control/commands/node_selector.hpp"
 #include "control/reports/cluster_reports_driver.hpp"
+#include "k8s/api_paths.hpp"
 #include "k8s/error.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
@@ -24,7 +25,7 @@ PinReporterDriver::PinReporterDriver(const PinDeps& deps, const k8s::ApiConfig& 
     : deps_(deps),
       jobs_(jobs),
       pins_(deps.executor, api, DeclaredPin::collection_path, &DeclaredPin::read),
-      nodes_(deps.executor, for_metadata(api), "/api/v1/nodes", &PinCensus::read_node),
+      nodes_(deps.executor, for_metadata(api), k8s::nodes_path, &PinCensus::read_node),
       api_(deps.executor, api) {}
 
 bool PinReporterDriver::reaches_api() const {

@@ -1,6 +1,7 @@
 // A disk that has worked before never stops the start. A new one must work, so that a typo shows.
 #include "node/store/data_store_driver.hpp"
 
+#include "config/disk_entries.hpp"
 #include "node/settings/settings_driver.hpp"
 #include "node/system/error.hpp"
 #include "node/system/log_driver.hpp"
@@ -14,6 +15,8 @@ namespace waggle::node {
 namespace {
 
 using cache::DiskId;
+
+static_assert(disk_entries_max == cache::listed_disks_max);
 
 bool is_same_directory(const std::string& one, const std::string& other) {
   std::error_code ignored;

@@ -4,7 +4,7 @@
 
 #include "cache/io/store_driver.hpp"
 #include "node/core/disk_health.hpp"
-#include "node/store/known_disks_driver.hpp"
+#include "node/settings/known_disks_driver.hpp"
 
 #include <atomic>
 #include <memory>

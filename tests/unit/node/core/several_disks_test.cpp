@@ -2,7 +2,7 @@
 #include "base/prng.hpp"
 #include "config/disk_entries.hpp"
 #include "node/core/inventory.hpp"
-#include "node/store/known_disk.hpp"
+#include "node/settings/known_disk.hpp"
 #include "unit/node/lone_node.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
 // File systems are told apart by their device numbers.
-#include "node/store/known_disks_driver.hpp"
+#include "node/settings/known_disks_driver.hpp"
 
 #include "base/bytes.hpp"
 #include "base/io/read_file_driver.hpp"

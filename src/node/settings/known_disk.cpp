@@ -1,6 +1,6 @@
 // When a disk is not mounted, its path leads to a file system that is mounted further up. In a
 // container every entry is a mount point, and that file system is then the data directory's.
-#include "node/store/known_disk.hpp"
+#include "node/settings/known_disk.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // The file data_dir/known-disks, and looks at the paths of disks. Every call blocks.
 #pragma once
 
-#include "node/store/known_disk.hpp"
+#include "node/settings/known_disk.hpp"
 
 #include <mutex>
 #include <optional>
