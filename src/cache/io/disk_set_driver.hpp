@@ -24,7 +24,7 @@ class DiskSet {
   /// @pre its id is count(), and no other thread uses the object yet
   void add(StoreDriver& disk, bool is_listed);
 
-  [[nodiscard]] std::size_t count() const { return disks_.size(); }
+  [[nodiscard]] DiskId count() const { return static_cast<DiskId>(disks_.size()); }
   [[nodiscard]] StoreDriver& at(DiskId disk) const { return *disks_.at(disk).files; }
   [[nodiscard]] StoreDriver& home() const { return at(home_disk); }
   /// Only the disks of cache.disks take new blobs.

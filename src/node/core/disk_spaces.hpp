@@ -55,7 +55,7 @@ class DiskSpaces {
     return disks_.at(disk).writers.take(1);
   }
 
-  [[nodiscard]] std::size_t count() const { return disks_.size(); }
+  [[nodiscard]] cache::DiskId count() const { return static_cast<cache::DiskId>(disks_.size()); }
   [[nodiscard]] bool is_listed(cache::DiskId disk) const { return disks_.at(disk).is_listed; }
   [[nodiscard]] bool takes_blobs(cache::DiskId disk) const {
     return status_.is_writable() && is_listed(disk) && status_of(disk).is_writable();

@@ -205,7 +205,7 @@ DiskProbeResult ProbedDisk::attach() {
                                            : missing_because("it is no longer this node's");
   if (!found.exists && ::mkdir(path().c_str(), 0755) != 0)
     return missing_because("cannot create the directory: " + last_system_error().message());
-  const DiskProbeResult writes = try_to_write(path());
+  DiskProbeResult writes = try_to_write(path());
   const bool may_write = writes.state <= DiskState::full;
   auto attached = files_.attach(may_write);
   if (attached.error() == cache::CacheError::locked)
