@@ -173,8 +173,6 @@ class Cluster:
         name, address = f"n{number}", f"{self.net}.{10 + number}"
         changes = merged(self._changes, config or {})
         node = Node(self._scratch, name, address, merged(self._base(name, address), changes))
-        if "WAGGLE_DISKS" in os.environ and "disks" not in node.config["cache"]:
-            node.use_disks(int(os.environ["WAGGLE_DISKS"]))
         self.nodes.append(node)
         return node
 
