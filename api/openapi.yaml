@@ -454,7 +454,7 @@ paths:
         - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
       responses:
         "200":
-          description: frames, of which the last has the result; see docs/reference/publication-format.md
+          description: frames, of which the last has the result; see docs/internals/publication-format.md
           content: { application/octet-stream: { schema: { type: string, format: binary } } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
@@ -471,7 +471,7 @@ paths:
         - { name: copied, in: query, required: false, schema: { type: boolean }, description: "older pins on other nodes stay until one of them has a copy" }
         - { name: can_hash, in: query, required: false, schema: { type: boolean }, description: "the caller answers a 428 with the files' digests" }
       requestBody:
-        description: see docs/reference/publication-format.md
+        description: see docs/internals/publication-format.md
         content: { application/octet-stream: { schema: { type: string, format: binary } } }
       responses:
         "200":

@@ -63,7 +63,7 @@ def longest_livez_ms(node: Any, action: Callable[[], object]) -> float:
 
 
 def write_journals(data_dir: str, entries: int) -> list[str]:
-    """A pack's entries and names of segments, as docs/reference/cache-format.md has them. Their torn ends force a rewrite."""
+    """A pack's entries and names of segments, as docs/internals/cache-format.md has them. Their torn ends force a rewrite."""
     checksum = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
     checksum.restype, checksum.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
 

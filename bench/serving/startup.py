@@ -37,7 +37,7 @@ def say(name, **values):
 
 
 def fill(data_dir, count):
-    """Complete blobs as docs/reference/cache-format.md has them."""
+    """Complete blobs as docs/internals/cache-format.md has them."""
     for number in range(count):
         content = b"%d " % number * 64
         digest = hashlib.sha256(content).hexdigest()

@@ -1,6 +1,6 @@
 #!/bin/sh
 # For waggled-containerd.service: keeps a read-only bind mount of containerd's content store where waggled can reach it.
-# It changes nothing in containerd's root. Design: docs/design/cache.md.
+# It changes nothing in containerd's root. Design: docs/internals/cache.md.
 set -eu
 
 store=${WAGGLE_CACHE_CONTAINERD_CONTENT_STORE-/var/lib/containerd/io.containerd.content.v1.content}

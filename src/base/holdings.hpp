@@ -1,4 +1,5 @@
-// Counts of what swarms, readers and jobs have taken from a node. Design: docs/design/testing.md.
+// Counts of what swarms, readers and jobs have taken from a node. Design:
+// docs/internals/testing.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The one rule for how long jobs, commands and running responses go on after their origin has
-// failed. A core. Design: docs/design/reads.md.
+// failed. A core. Design: docs/internals/reads.md.
 #pragma once
 
 #include "base/backoff.hpp"

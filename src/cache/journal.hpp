@@ -1,5 +1,5 @@
 // The journal of a partial blob and the midstate sidecar of a proven one, as bytes. Pure codec: no
-// files here. Format: docs/reference/cache-format.md.
+// files here. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/byte_views.hpp"

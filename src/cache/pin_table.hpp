@@ -1,5 +1,5 @@
 // Which images keep which blobs from being evicted. A core; the text of a blob's entry is its file
-// under pins/ (docs/reference/cache-format.md).
+// under pins/ (docs/internals/cache-format.md).
 #pragma once
 
 #include "base/digest.hpp"

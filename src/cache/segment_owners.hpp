@@ -1,5 +1,5 @@
 // Which objects of stores each cached segment belongs to, and when a segment is of no more use.
-// A core: it touches no disk. The design is in docs/design/objects.md.
+// A core: it touches no disk. The design is in docs/internals/objects.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // Blobs that are byte ranges of larger blobs: the segments of an object that is stored as one file.
-// A core. Design: docs/design/snapshots.md.
+// A core. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "cache/catalog.hpp"

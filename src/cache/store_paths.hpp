@@ -1,5 +1,5 @@
 // Where things lie under the data directory, and what a name found there means. Pure text; layout:
-// docs/reference/cache-format.md.
+// docs/internals/cache-format.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // The places that supply content, and the settings that protect what they supply. The rule that
-// uses them: docs/design/security.md.
+// uses them: docs/internals/security.md.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Content that is fetched and shared like a blob before its digest is known. Each node stores it
-// under the digest of what has arrived. Design: docs/design/objects.md.
+// under the digest of what has arrived. Design: docs/internals/objects.md.
 #pragma once
 
 #include "content/blob_reader_driver.hpp"

@@ -1,5 +1,5 @@
 // What a tag, a branch or a publication's name means when its source cannot say. A core.
-// Design: docs/design/names.md.
+// Design: docs/internals/names.md.
 #pragma once
 
 #include "base/assert.hpp"

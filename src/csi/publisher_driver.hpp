@@ -1,4 +1,4 @@
-// Mounts and unmounts pods' volumes, through waggled's API. Design: docs/design/snapshots.md.
+// Mounts and unmounts pods' volumes, through waggled's API. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "csi/volume_request.hpp"

@@ -1,6 +1,6 @@
 // The gossip spoke's one core: membership (SWIM), announcements, the content index and their
 // repair, joined behind one set of inputs and outputs. The distributor owns it. Formats:
-// docs/reference/wire-gossip.md.
+// docs/internals/wire-gossip.md.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -25,7 +25,7 @@
 namespace waggle::gossip {
 
 /// The protocol versions that this build speaks; what each brought is in
-/// docs/reference/wire-gossip.md.
+/// docs/internals/wire-gossip.md.
 inline constexpr std::uint8_t protocol_version_min = 1;
 inline constexpr std::uint8_t protocol_version_max = 7;
 

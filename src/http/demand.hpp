@@ -1,4 +1,4 @@
-// Whether anybody still waits for a piece of work. Design: docs/design/reads.md.
+// Whether anybody still waits for a piece of work. Design: docs/internals/reads.md.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
 // An operator's command for one or many nodes, and how far each node is with it. The ops API and
-// the cluster protocol (docs/reference/wire-commands.md) both carry a command as named parameters.
+// the cluster protocol (docs/internals/wire-commands.md) both carry a command as named parameters.
 #pragma once
 
 #include "base/verb.hpp"

@@ -1,5 +1,6 @@
 // What the ops port leaves out while a protocol is set to `challenge`: the digests, names and
-// events of that protocol's content. It never shows publications. Design: docs/design/security.md.
+// events of that protocol's content. It never shows publications. Design:
+// docs/internals/security.md.
 #pragma once
 
 #include "base/digest.hpp"

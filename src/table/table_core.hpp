@@ -1,5 +1,5 @@
 // One node's share of the replicated object table: joins the parts and routes between them.
-// Mechanism: docs/design/local-buckets.md.
+// Mechanism: docs/internals/local-buckets.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,4 +1,4 @@
-// What can go wrong on a transfer session. Page: docs/reference/wire-transfer.md.
+// What can go wrong on a transfer session. Page: docs/internals/wire-transfer.md.
 #pragma once
 
 #include "base/error.hpp"

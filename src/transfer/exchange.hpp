@@ -1,6 +1,6 @@
 // The transfer spoke's one core: every swarm of this node, the protocol on its sessions, its claims
 // and its upstream fetches. It sees descriptors, never payload: drivers move, hash and store bytes
-// and report back. Formats: docs/reference/wire-transfer.md, docs/reference/wire-claims.md.
+// and report back. Formats: docs/internals/wire-transfer.md, docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bitfield.hpp"
@@ -356,7 +356,7 @@ enum class ReadAhead : std::uint8_t {
 
 /// Contract: after any input drain poll_output, then re-read poll_timeout, before the next input.
 /// Deterministic.
-/// @source BEP 3; Cohen 2003 (rarest first, endgame); docs/design/scheduler.md
+/// @source BEP 3; Cohen 2003 (rarest first, endgame); docs/internals/scheduler.md
 class Exchange {
  public:
   /// @param identity, view  must outlive the object

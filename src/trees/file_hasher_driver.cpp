@@ -23,7 +23,7 @@ constexpr std::size_t file_piece_bytes = 256 * limits::KiB;
 constexpr const char* version_hash_prefix = "version:";
 
 /// The state before each chunk; empty if there is no list. The list is not trusted, so its
-/// checksums do not matter. Format: docs/reference/cache-format.md.
+/// checksums do not matter. Format: docs/internals/cache-format.md.
 std::vector<Midstate> read_chunk_starts(const TreeFile& file, const std::string& data_dir) {
   constexpr std::size_t checksum_bytes = 8;
   if (data_dir.empty() || !file.digest() || file.size > limits::blob_bytes_max) return {};

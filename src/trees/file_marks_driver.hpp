@@ -1,5 +1,5 @@
 // Extended attributes that spare a second reading of a file that `get` or `--to` has written.
-// Format: docs/reference/cache-format.md. Every call blocks.
+// Format: docs/internals/cache-format.md. Every call blocks.
 #pragma once
 
 #include "trees/file_hasher_driver.hpp"

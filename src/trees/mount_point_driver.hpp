@@ -1,5 +1,5 @@
 // Makes a user's directory show one of waggled's read-only trees of files. `waggle mount`, the
-// daemon and the CSI driver all do it here. Every call blocks. Design: docs/design/snapshots.md.
+// daemon and the CSI driver all do it here. Every call blocks. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"

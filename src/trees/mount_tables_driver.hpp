@@ -1,5 +1,5 @@
 // Finds the mounts of a volume in the mount tables of processes, whatever their mount namespace.
-// Every call blocks. Design: docs/design/snapshots.md.
+// Every call blocks. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // The frames in which waggled sends a publication to `waggle get`.
-// Format: docs/reference/publication-format.md.
+// Format: docs/internals/publication-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

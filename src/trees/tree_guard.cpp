@@ -1,4 +1,4 @@
-// Format: docs/reference/publication-format.md.
+// Format: docs/internals/publication-format.md.
 #include "trees/tree_guard.hpp"
 
 #include "base/crypto/sha256.hpp"

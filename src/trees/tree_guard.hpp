@@ -1,5 +1,5 @@
 // What a directory has to keep when it gets an older version than the newest, because it may be the
-// last copy of that. A core. Design: docs/design/publications.md.
+// last copy of that. A core. Design: docs/internals/publications.md.
 #pragma once
 
 #include "trees/tree_manifest.hpp"

@@ -1,5 +1,5 @@
 // The further directories of a volume whose files lie on several disks. A mount shows them as one
-// overlay. Every call blocks. Design: docs/design/disks.md.
+// overlay. Every call blocks. Design: docs/internals/disks.md.
 #pragma once
 
 #include <sys/types.h>

@@ -1,5 +1,5 @@
 // One version of a published tree: its entries, and the blobs that have their bytes.
-// Format: docs/reference/publication-format.md.
+// Format: docs/internals/publication-format.md.
 #pragma once
 
 #include "base/digest.hpp"

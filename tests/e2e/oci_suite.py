@@ -22,7 +22,7 @@ from harness.runner.process import Scratch, free_port, wait_for  # noqa: E402
 KNOWN = {}  # test: why waggled does not pass it
 SUITE_SECONDS_MAX = 300
 READS = ("GET", "HEAD")
-TAG_SECONDS_MAX = 8  # a moved tag is seen after 5 s (docs/design/origin-fetch.md)
+TAG_SECONDS_MAX = 8  # a moved tag is seen after 5 s (docs/internals/origin-fetch.md)
 ACCEPT = {"Accept": "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json"}
 
 

@@ -1,6 +1,6 @@
 // What a fuzz target is: a name, a function over bytes from outside, and the inputs to start from.
 // One source file each; fuzz_main.cpp gives one to libFuzzer, replay_main.cpp runs kept inputs
-// through all. Page: docs/design/testing.md, "Fuzzing".
+// through all. Page: docs/internals/testing.md, "Fuzzing".
 #pragma once
 
 #include "base/bytes.hpp"

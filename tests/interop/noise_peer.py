@@ -2,7 +2,7 @@
 """A transfer session peer that shares no code with waggle.
 
 The handshake and the ciphers are the `noiseprotocol` package's (PyPI, pure Python on `cryptography`); the preamble, the
-handshake payload and the records are written here from docs/reference/wire-transfer.md.
+handshake payload and the records are written here from docs/internals/wire-transfer.md.
 
   noise_peer.py initiator|responder aes|chacha   speak a session on stdin and stdout, exit 0 when all of it was right
   noise_peer.py vectors                          print tests/wire/session.txt

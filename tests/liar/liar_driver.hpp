@@ -1,5 +1,5 @@
 // A daemon that lies: an honest core whose commands are carried out dishonestly. For end-to-end
-// tests only; what each lie costs the others: docs/design/verification.md.
+// tests only; what each lie costs the others: docs/internals/verification.md.
 #pragma once
 
 #include "daemon/daemon_driver.hpp"

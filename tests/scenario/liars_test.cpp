@@ -1,5 +1,5 @@
 // One liar among five: the four others finish with the truth, ban it and nobody else, and upstream
-// sends no more than docs/design/verification.md says.
+// sends no more than docs/internals/verification.md says.
 #include "sim/simulator.hpp"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-// Jobs that each need one rule of the scheduler (docs/design/scheduler.md). Times are simulated.
+// Jobs that each need one rule of the scheduler (docs/internals/scheduler.md). Times are simulated.
 #include "sim/jobs/job_bounds.hpp"
 #include "sim/jobs/job_run.hpp"
 #include "sim/simulator.hpp"

@@ -1,5 +1,5 @@
 // What a hostile member does around an honest core: its protocol is right, its content is not.
-// docs/design/verification.md says what each costs the others.
+// docs/internals/verification.md says what each costs the others.
 #pragma once
 
 #include "sim/content.hpp"

@@ -1,4 +1,4 @@
-// The datagram format, byte for byte (docs/reference/wire-gossip.md): golden vectors, truncations,
+// The datagram format, byte for byte (docs/internals/wire-gossip.md): golden vectors, truncations,
 // limits plus one, bit flips.
 #include "../unit/gossip/samples.hpp"
 #include "base/limits.hpp"

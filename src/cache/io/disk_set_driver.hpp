@@ -1,4 +1,5 @@
-// The disks of the store, and which of them has each blob. The design is in docs/design/disks.md.
+// The disks of the store, and which of them has each blob. The design is in
+// docs/internals/disks.md.
 #pragma once
 
 #include "cache/disk_id.hpp"

@@ -1,5 +1,5 @@
 // One blob in progress on disk: a sparse data file and its journal of verified chunks.
-// Made by StoreDriver::begin. Format: docs/reference/cache-format.md.
+// Made by StoreDriver::begin. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bitfield.hpp"

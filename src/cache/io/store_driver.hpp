@@ -1,6 +1,6 @@
 // The cache on one disk: complete blobs, partial blobs and midstate sidecars, and in the data
 // directory the pins. Blocking POSIX calls behind FileOps; meant for a worker pool. Layout and
-// formats: docs/reference/cache-format.md.
+// formats: docs/internals/cache-format.md.
 #pragma once
 
 #include "cache/error.hpp"

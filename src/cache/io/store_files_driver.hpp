@@ -1,5 +1,5 @@
 // File operations on the data directory that both the running store and start-up recovery need.
-// Layout: docs/reference/cache-format.md.
+// Layout: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // Start-up recovery of the store: lists the contents of the data directory and deletes what crashes
-// left behind. Layout and formats: docs/reference/cache-format.md.
+// left behind. Layout and formats: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bitfield.hpp"

@@ -27,7 +27,7 @@ using mirror::TreeWriter;
 /// How often one object may be overwritten while it is downloaded.
 constexpr int overwrites_max = 3;
 
-/// waggled's complete copy, if this user may read it. Layout: docs/reference/cache-format.md
+/// waggled's complete copy, if this user may read it. Layout: docs/internals/cache-format.md
 Descriptor open_cached_blob(const std::string& data_dir, const mirror::TreeFile& file) {
   if (file.hash.size() != 64 && file.hash.size() != 128) return Descriptor();
   const std::string path = data_dir +

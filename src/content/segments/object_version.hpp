@@ -1,5 +1,5 @@
 // One version of an object whose sha256 is unknown, and the segments in which it is shared. The
-// design is in docs/design/objects.md.
+// design is in docs/internals/objects.md.
 #pragma once
 
 #include "base/limits.hpp"

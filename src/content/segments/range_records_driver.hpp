@@ -1,5 +1,5 @@
 // Keeps and shares the short ranges that containers read, as records of 256 KiB. They need no room
-// for the whole content and no open swarm. Design: docs/design/streaming.md.
+// for the whole content and no open swarm. Design: docs/internals/streaming.md.
 #pragma once
 
 #include "content/blob_reader_driver.hpp"

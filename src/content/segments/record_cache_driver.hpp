@@ -1,5 +1,5 @@
 // Small records about objects that the cluster keeps on disk, and the directory in which any node
-// finds them. The node implements it. The design is in docs/design/objects.md.
+// finds them. The node implements it. The design is in docs/internals/objects.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The checksums of the range records of a layer that has matched its digest. They find accidents,
-// not lies. Format: docs/reference/cache-format.md.
+// not lies. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

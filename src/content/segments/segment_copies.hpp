@@ -1,5 +1,5 @@
 // The lifetime of the blobs in which this node caches objects of stores. The node implements it.
-// The design is in docs/design/objects.md.
+// The design is in docs/internals/objects.md.
 #pragma once
 
 #include "content/blob_writer.hpp"

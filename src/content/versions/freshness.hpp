@@ -1,5 +1,5 @@
 // The rule for which cached answer of a store may be served: objects, absences and listings alike.
-// Sans-IO. The design is in docs/design/consistency.md.
+// Sans-IO. The design is in docs/internals/consistency.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // What a write changes and what a cached answer depends on, as hashes that all nodes compute alike.
-// Format: docs/reference/wire-writes.md.
+// Format: docs/internals/wire-writes.md.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Finds the version that a read gets: from memory, from a record, from another node's request or
-// from the server. Sans-IO. The design is in docs/design/consistency.md.
+// from the server. Sans-IO. The design is in docs/internals/consistency.md.
 #pragma once
 
 #include "content/versions/freshness.hpp"

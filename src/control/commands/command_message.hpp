@@ -1,5 +1,5 @@
 // The messages that carry an operator's command to another node and its progress back. Format:
-// docs/reference/wire-commands.md.
+// docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The receiving side of cluster commands: checks an order, starts it at most once, and answers
-// queries about it. A core without timers; protocol: docs/reference/wire-commands.md.
+// queries about it. A core without timers; protocol: docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/crypto/identity.hpp"

@@ -1,5 +1,5 @@
 // The sending side of one cluster command: asks each node until it has ended there, and answers
-// challenges with the signed order. A core; protocol: docs/reference/wire-commands.md.
+// challenges with the signed order. A core; protocol: docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/crypto/identity.hpp"

@@ -1,5 +1,5 @@
 // The resource Pin and kubernetes.preload on one node: it keeps what selects it, and may be the
-// reporter. Design: docs/design/pins.md.
+// reporter. Design: docs/internals/pins.md.
 #pragma once
 
 #include "control/declared/pin_keeper_driver.hpp"

@@ -1,5 +1,5 @@
 // Makes one node hold the declared pins that select it, and no others. A core.
-// Design: docs/design/pins.md.
+// Design: docs/internals/pins.md.
 #pragma once
 
 #include "base/backoff.hpp"

@@ -1,5 +1,5 @@
 // What the nodes know of a Pin or of an entry of kubernetes.preload. A core.
-// Design: docs/design/pins.md. Format: docs/reference/name-records.md.
+// Design: docs/internals/pins.md. Format: docs/internals/name-records.md.
 #pragma once
 
 #include "k8s/label_selector.hpp"

@@ -1,5 +1,5 @@
 // What one member does for all: it resolves each Pin, writes its record, and writes its status from
-// the members' reports. A core. Design: docs/design/pins.md.
+// the members' reports. A core. Design: docs/internals/pins.md.
 #pragma once
 
 #include "control/declared/pin_census.hpp"

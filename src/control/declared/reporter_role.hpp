@@ -1,4 +1,4 @@
-// Which member reports on the Pins. A core. Design: docs/design/pins.md.
+// Which member reports on the Pins. A core. Design: docs/internals/pins.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The datagram with which the doctor tests the network between two members. It is the payload of
-// APP kind `doctor`: docs/reference/wire-gossip.md.
+// APP kind `doctor`: docs/internals/wire-gossip.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The one job from a name to files: `warm`, `mount`, `publish`, and `get` of a publication. Design:
-// docs/design/snapshots.md.
+// docs/internals/snapshots.md.
 #pragma once
 
 #include "control/engine/job_source_driver.hpp"

@@ -1,5 +1,5 @@
 // Paces the files that only pass through the cache on their way to a directory.
-// A core. Design: docs/design/snapshots.md.
+// A core. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "base/time.hpp"

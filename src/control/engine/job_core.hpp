@@ -1,5 +1,5 @@
 // The rules of one job, whatever its source is: room, holds, the order of files, retries, progress
-// and the end. A core. Design: docs/design/snapshots.md.
+// and the end. A core. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "base/digest.hpp"

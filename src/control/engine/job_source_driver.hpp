@@ -1,5 +1,5 @@
 // What a kind of content adds to a job: it resolves a name to a version and its files, and fetches
-// one file. Design: docs/design/snapshots.md.
+// one file. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "control/engine/job_blobs_driver.hpp"

@@ -1,5 +1,5 @@
 // JobTable tracks each job's callers, admits downloads, and retains results for their callers.
-// A core. Design: docs/design/snapshots.md.
+// A core. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "control/engine/job_progress.hpp"

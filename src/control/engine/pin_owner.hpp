@@ -1,5 +1,5 @@
 // The names of owners in the pin table. An owner is KEY/STAMP: one version of one declared pin.
-// Format: docs/reference/cache-format.md.
+// Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/user_text.hpp"

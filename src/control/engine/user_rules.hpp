@@ -1,4 +1,4 @@
-// What the callers of ops.user_socket may do. A core. Design: docs/design/security.md.
+// What the callers of ops.user_socket may do. A core. Design: docs/internals/security.md.
 #pragma once
 
 #include "control/engine/job_table.hpp"

@@ -8,7 +8,7 @@
 
 namespace waggle::node {
 
-/// What the job of a declared pin has besides its command: see docs/design/pins.md.
+/// What the job of a declared pin has besides its command: see docs/internals/pins.md.
 struct PinOrder {
   std::string owner{};    ///< of the pin; empty: the command itself
   std::string version{};  ///< of the name, in place of the current one

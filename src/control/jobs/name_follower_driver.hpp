@@ -1,5 +1,5 @@
 // Records `rm --all` and `unpin --all` for the nodes that are down, and makes this node follow the
-// name records. Design: docs/design/names.md.
+// name records. Design: docs/internals/names.md.
 #pragma once
 
 #include "control/sources/publications/publication_names_driver.hpp"

@@ -1,5 +1,5 @@
 // What a node tells others about itself for `status --all` and `ls --names --all`, and the messages
-// that carry it. Format: docs/reference/wire-commands.md.
+// that carry it. Format: docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,4 +1,4 @@
-// How far a node is with the Pins that select it. Format: docs/reference/wire-commands.md.
+// How far a node is with the Pins that select it. Format: docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/failure_cause.hpp"

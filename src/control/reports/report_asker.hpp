@@ -1,5 +1,5 @@
 // Collects the reports of many nodes, page by page. A core; protocol:
-// docs/reference/wire-commands.md.
+// docs/internals/wire-commands.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // System calls on users' directories, whose file systems may hang for ever. They run on threads
-// that nobody joins, so a call must own all that it touches. Design: docs/design/snapshots.md.
+// that nobody joins, so a call must own all that it touches. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include <chrono>

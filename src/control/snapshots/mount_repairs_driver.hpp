@@ -1,5 +1,5 @@
 // Marks the mounted files that may have wrong bytes, and replaces them.
-// Design: docs/design/snapshots.md.
+// Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "control/snapshots/refetch_driver.hpp"

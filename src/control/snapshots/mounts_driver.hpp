@@ -1,5 +1,5 @@
 // Runs the VolumeTable: builds, watches and removes the trees under volumes/.
-// Design: docs/design/snapshots.md.
+// Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "base/io/waits_driver.hpp"

@@ -1,4 +1,4 @@
-// Fetches the pinned blobs again that were lost with a disk. Design: docs/design/disks.md.
+// Fetches the pinned blobs again that were lost with a disk. Design: docs/internals/disks.md.
 #pragma once
 
 #include "base/backoff.hpp"

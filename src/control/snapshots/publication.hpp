@@ -1,5 +1,5 @@
 // What the cluster knows of one version of a publication, who may use it, and its snapshot.
-// A core. Design: docs/design/publications.md.
+// A core. Design: docs/internals/publications.md.
 #pragma once
 
 #include "content/place.hpp"

@@ -1,5 +1,5 @@
 // One immutable version of an image, a model or a set of objects, and one mount of it. Design:
-// docs/design/snapshots.md. Their files: docs/reference/cache-format.md.
+// docs/internals/snapshots.md. Their files: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/digest.hpp"

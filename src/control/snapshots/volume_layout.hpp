@@ -1,4 +1,4 @@
-// Which paths a volume has. Format: docs/reference/cache-format.md.
+// Which paths a volume has. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "control/snapshots/snapshot.hpp"

@@ -1,5 +1,5 @@
 // The life of volumes: built, confirmed, in use, unmounted, released. A volume holds its blobs for
-// all that time. A core. Design: docs/design/snapshots.md.
+// all that time. A core. Design: docs/internals/snapshots.md.
 #pragma once
 
 #include "base/backoff.hpp"

@@ -1,6 +1,6 @@
 // The directory that a mount shows. Hard links cannot cross disks, so a file on another disk lies
 // in a layer there, and the tree has a symbolic link to it. Every call blocks.
-// Design: docs/design/snapshots.md and disks.md.
+// Design: docs/internals/snapshots.md and disks.md.
 #pragma once
 
 #include "control/snapshots/tree_layer_driver.hpp"

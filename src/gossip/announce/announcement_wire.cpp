@@ -1,5 +1,5 @@
 // Encoding and strict decoding of announcement messages. Format:
-// docs/reference/wire-announcements.md.
+// docs/internals/wire-announcements.md.
 #include "gossip/announce/announcement_wire.hpp"
 
 #include "base/assert.hpp"

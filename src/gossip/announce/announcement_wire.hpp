@@ -1,6 +1,6 @@
 // Messages of the announcement half of gossip: log records, anti-entropy and bulk sets, as strict
 // msgpack arrays (around packed logs: log_wire.hpp). Bodies travel sealed in datagrams or as opaque
-// frames of a TCP session. Format: docs/reference/wire-announcements.md.
+// frames of a TCP session. Format: docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,6 +1,6 @@
 // The announcement half of gossip: which member holds which content, and the cluster's names.
 // Membership supplies the live members; Gossip seals and sends the output. Format:
-// docs/reference/wire-announcements.md.
+// docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // Tracks which members have yet to acknowledge this node's log, and when to ask them. Messages:
-// docs/reference/wire-announcements.md.
+// docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // Pieces of logs as messages carry them: records, states of logs, ranges to pull. Packed, because
-// they are nearly all that gossip sends. Format: docs/reference/wire-announcements.md.
+// they are nearly all that gossip sends. Format: docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/bytes.hpp"

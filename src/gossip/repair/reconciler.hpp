@@ -1,5 +1,5 @@
 // Anti-entropy rounds: compares root hashes with a random member, narrows a difference down to
-// single logs, and exchanges the missing records. Format: docs/reference/wire-announcements.md.
+// single logs, and exchanges the missing records. Format: docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/ids.hpp"

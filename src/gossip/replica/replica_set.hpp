@@ -1,6 +1,6 @@
 // The replicated state of the announcement protocol: the logs of all origins, this node included,
 // and the content index and name table that result from them. Format:
-// docs/reference/wire-announcements.md.
+// docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/crypto/identity.hpp"

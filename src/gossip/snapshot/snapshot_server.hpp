@@ -1,5 +1,5 @@
 // The serving side of a snapshot: cuts this node's index and names into parts for a joining member.
-// Format: docs/reference/wire-announcements.md.
+// Format: docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // A snapshot of the content index as it travels: whose facts it shows, and the facts turned around,
-// id -> holders. Packed like logs (log_wire.hpp). Format: docs/reference/wire-announcements.md.
+// id -> holders. Packed like logs (log_wire.hpp). Format: docs/internals/wire-announcements.md.
 #pragma once
 
 #include "base/bytes.hpp"

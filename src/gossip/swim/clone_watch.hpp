@@ -1,6 +1,6 @@
 // Two processes with one identity: what was proven about them, how often it is told, and how often
 // a member contradicts records of itself that it never issued. How proof comes about: courier.hpp;
-// page: docs/design/gossip.md, "Doubles".
+// page: docs/internals/gossip.md, "Doubles".
 #pragma once
 
 #include "base/endpoint.hpp"

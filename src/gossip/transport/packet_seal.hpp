@@ -1,5 +1,5 @@
 // Sealing and opening of datagrams: header in clear, body under ChaCha20-Poly1305. Layout:
-// docs/reference/wire-gossip.md. Knows keys and counters only; which boots are trusted is
+// docs/internals/wire-gossip.md. Knows keys and counters only; which boots are trusted is
 // sessions.hpp's business.
 #pragma once
 

@@ -1,6 +1,6 @@
 // Whose current boot we know, proved fresh, with its replay window: who may be listened to, and how
 // to reach them. Sits between packet_seal (bytes) and membership (meaning). Exchange:
-// docs/reference/wire-gossip.md, "Sessions".
+// docs/internals/wire-gossip.md, "Sessions".
 #pragma once
 
 #include "base/crypto/random_source.hpp"

@@ -1,5 +1,5 @@
 // The messages inside sealed datagrams and their msgpack form. Byte for byte:
-// docs/reference/wire-gossip.md. Decoders take bytes from outside and fail as values; encoders
+// docs/internals/wire-gossip.md. Decoders take bytes from outside and fail as values; encoders
 // trust their input.
 #pragma once
 

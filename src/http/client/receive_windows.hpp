@@ -1,5 +1,5 @@
 // Limits the TCP receive windows of a node's response bodies while they fill its link. No I/O.
-// Reasons: docs/design/scheduler.md, "The driver".
+// Reasons: docs/internals/scheduler.md, "The driver".
 #pragma once
 
 #include "base/limits.hpp"

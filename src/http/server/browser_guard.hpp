@@ -1,5 +1,5 @@
 // Keeps web pages away from the node's ports, which trust callers on loopback. The HTTP server
-// applies it to every request and response; docs/design/security.md has the reasons.
+// applies it to every request and response; docs/internals/security.md has the reasons.
 #pragma once
 
 #include <span>

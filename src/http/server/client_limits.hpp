@@ -1,5 +1,5 @@
 // How many connections and requests the HTTP servers of one process may have, and how their ports
-// share them. docs/design/connections.md has the reasons.
+// share them. docs/internals/connections.md has the reasons.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // The Hugging Face Hub as the cluster sees it: metadata and files, each fetched once, and served
-// from what the cluster holds while the Hub is down. Design: docs/design/huggingface.md.
+// from what the cluster holds while the Hub is down. Design: docs/internals/huggingface.md.
 #pragma once
 
 #include "content/blob_store.hpp"

@@ -1,4 +1,4 @@
-// What the Hub answered, in a form that fits a NAME record: docs/reference/wire-claims.md.
+// What the Hub answered, in a form that fits a NAME record: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // The hashes of files by the listing of their folder, for mirrors of the Hub that write their own
-// ETags. Design: docs/design/huggingface.md.
+// ETags. Design: docs/internals/huggingface.md.
 #pragma once
 
 #include "mirror/huggingface/hub_lookups_driver.hpp"

@@ -1,6 +1,6 @@
 // Leads from the URL to which a registry has redirected a layer back to the layer's digest. A
 // redirect proves nothing, so only bytes count that the URL has delivered. Design:
-// docs/design/streaming.md.
+// docs/internals/streaming.md.
 #pragma once
 
 #include "base/blob_layout.hpp"

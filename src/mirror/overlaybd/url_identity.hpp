@@ -1,5 +1,5 @@
 // Which query parameters of a URL only sign it, and which may select its content. Design:
-// docs/design/objects.md.
+// docs/internals/objects.md.
 #pragma once
 
 #include <span>

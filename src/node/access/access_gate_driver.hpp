@@ -1,5 +1,5 @@
 // The one decision about access: which copies of a blob may serve a caller, or a peer's swarm.
-// Every read of the BlobStore passes here. Design: docs/design/security.md.
+// Every read of the BlobStore passes here. Design: docs/internals/security.md.
 #pragma once
 
 #include "content/blob_store.hpp"

@@ -1,4 +1,4 @@
-// The client addresses that `allow_members` admits. A core. Design: docs/design/restarts.md.
+// The client addresses that `allow_members` admits. A core. Design: docs/internals/restarts.md.
 #pragma once
 
 #include "base/endpoint.hpp"

@@ -1,4 +1,5 @@
-// A blob's provenance, and the rule that it implies for readers. Design: docs/design/security.md.
+// A blob's provenance, and the rule that it implies for readers. Design:
+// docs/internals/security.md.
 #pragma once
 
 #include "content/place.hpp"

@@ -1,5 +1,5 @@
-// Provenance on disk (docs/reference/cache-format.md) and between nodes
-// (docs/reference/wire-claims.md).
+// Provenance on disk (docs/internals/cache-format.md) and between nodes
+// (docs/internals/wire-claims.md).
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,6 +1,6 @@
 // Proves the range records of layers that are not completed from them. Whenever all of such a layer
 // passes through a node and matches its digest, the node shares the checksums of its records.
-// Design: docs/design/streaming.md.
+// Design: docs/internals/streaming.md.
 #pragma once
 
 #include "content/blob_reader_driver.hpp"

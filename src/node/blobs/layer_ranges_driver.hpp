@@ -1,5 +1,5 @@
 // Serves a container's reads of a layer with a digest from RangeRecords, where a chunk is too much
-// for a miss or the layer has no room. Design: docs/design/streaming.md.
+// for a miss or the layer has no room. Design: docs/internals/streaming.md.
 #pragma once
 
 #include "base/read_runs.hpp"

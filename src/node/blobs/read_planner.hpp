@@ -1,5 +1,5 @@
 // Decides where a read of a blob gets its bytes, and where it turns if that fails. A core: the
-// ReadRunner carries the plan out, and `waggle explain` prints it. Design: docs/design/reads.md.
+// ReadRunner carries the plan out, and `waggle explain` prints it. Design: docs/internals/reads.md.
 #pragma once
 
 #include "content/read_policy.hpp"

@@ -1,4 +1,4 @@
-// Puts the claim messages for one node into one datagram. Format: docs/reference/wire-claims.md.
+// Puts the claim messages for one node into one datagram. Format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bytes.hpp"

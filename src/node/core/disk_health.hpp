@@ -1,5 +1,5 @@
 // The state of a disk, from the results and the delays of probes. Sans-IO. The
-// design is in docs/design/cache.md.
+// design is in docs/internals/cache.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // The space and the state of each disk of the cache, and the choice of the disk for a new blob. A
-// part of Inventory. The design is in docs/design/disks.md.
+// part of Inventory. The design is in docs/internals/disks.md.
 #pragma once
 
 #include "base/tally.hpp"

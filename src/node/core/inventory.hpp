@@ -1,5 +1,5 @@
 // The copies of blobs on this machine: which exist, which must stay, which are evicted, and which
-// are announced. A core: it touches no disk. The design is in docs/design/cache.md.
+// are announced. A core: it touches no disk. The design is in docs/internals/cache.md.
 #pragma once
 
 #include "base/crypto/siphash.hpp"

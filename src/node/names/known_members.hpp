@@ -1,5 +1,5 @@
 // The members that a node has met, and whether the absent ones may have name records that it lacks.
-// A core. Design: docs/design/names.md.
+// A core. Design: docs/internals/names.md.
 #pragma once
 
 #include "base/ids.hpp"

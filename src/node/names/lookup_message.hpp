@@ -1,4 +1,4 @@
-// The messages that let one node ask an origin for all. Format: docs/reference/wire-claims.md.
+// The messages that let one node ask an origin for all. Format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The refusals of origins and the refutations of bytes, as the name records have them. A core.
-// Format: docs/reference/name-records.md.
+// Format: docs/internals/name-records.md.
 #pragma once
 
 #include "node/names/name_records.hpp"

@@ -1,5 +1,5 @@
 // The format of the file `names`, which holds the names that a node has kept:
-// docs/reference/cache-format.md.
+// docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

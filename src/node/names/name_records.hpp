@@ -1,5 +1,5 @@
 // Facts about names, in a replicated table of their own. A core.
-// Format: docs/reference/name-records.md.
+// Format: docs/internals/name-records.md.
 #pragma once
 
 #include "base/msg.hpp"

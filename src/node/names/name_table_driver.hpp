@@ -1,4 +1,4 @@
-// This node's copy of the name records. Design: docs/design/names.md.
+// This node's copy of the name records. Design: docs/internals/names.md.
 #pragma once
 
 #include "node/names/name_records.hpp"

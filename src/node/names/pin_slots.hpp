@@ -1,5 +1,5 @@
 // A name has one value in the index, but nodes may have pinned different ones. Each of those stands
-// in a slot, which is a name of its own. A core; format: docs/reference/wire-claims.md.
+// in a slot, which is a name of its own. A core; format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // What `unpin --all` leaves for the nodes that were down. A core.
-// Format: docs/reference/name-records.md.
+// Format: docs/internals/name-records.md.
 #pragma once
 
 #include "node/names/name_records.hpp"

@@ -1,4 +1,4 @@
-// Recognises a PING by its clear header: docs/reference/wire-gossip.md.
+// Recognises a PING by its clear header: docs/internals/wire-gossip.md.
 #include "node/network/join_attempts.hpp"
 
 #include "base/limits.hpp"

@@ -1,5 +1,5 @@
 // What a node remembers of an entry of cache.disks, and whether its path still leads to a disk.
-// Sans-IO. Format: docs/reference/cache-format.md.
+// Sans-IO. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include <cstddef>

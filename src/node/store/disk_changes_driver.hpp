@@ -1,5 +1,5 @@
 // Tells the core and the workers what the watches of the disks report.
-// Design: docs/design/disks.md.
+// Design: docs/internals/disks.md.
 #pragma once
 
 #include "node/store/data_store_driver.hpp"

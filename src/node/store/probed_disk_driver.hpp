@@ -1,5 +1,5 @@
 // One disk of the store as its watch sees it: probes it, and takes it into use when it is there.
-// Design: docs/design/disks.md.
+// Design: docs/internals/disks.md.
 #pragma once
 
 #include "cache/io/store_driver.hpp"

@@ -1,5 +1,5 @@
 // Decides what is written to the file of a journal, and when the file is rewritten. Sans-IO. The
-// design is in docs/design/cache.md.
+// design is in docs/internals/cache.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // What this node told others that it holds, as a file of changes: a restart goes on from there, so
-// that nobody has to be told again. Format: docs/reference/cache-format.md.
+// that nobody has to be told again. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

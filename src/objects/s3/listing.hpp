@@ -27,7 +27,7 @@ struct Listing {
 /// The objects of a page of either version of ListObjects. Fails as parse_listing(), and also
 /// if the page does not say whether and where the listing goes on, or lacks keys that it counts.
 [[nodiscard]] Result<std::vector<ListedObject>> parse_listed_objects(std::string_view xml);
-/// A page as a node stores it. Format: docs/reference/cache-format.md.
+/// A page as a node stores it. Format: docs/internals/cache-format.md.
 [[nodiscard]] std::string encode_listed_objects(const std::vector<ListedObject>& objects);
 [[nodiscard]] Result<std::vector<ListedObject>> decode_listed_objects(std::string_view bytes);
 /// "Code: Message" of an error response; empty if the text is none.

@@ -1,5 +1,5 @@
 // Answers ListObjects without the store, from the pages of one complete listing of a prefix.
-// Format of the stored pages: docs/reference/cache-format.md.
+// Format of the stored pages: docs/internals/cache-format.md.
 #pragma once
 
 #include "content/object_table.hpp"

@@ -1,5 +1,5 @@
 // Turns the pages of Azure's List Blobs into pages in the byte order of S3. A core. The design is
-// in docs/design/objects.md.
+// in docs/internals/objects.md.
 #pragma once
 
 #include "objects/s3/listing.hpp"

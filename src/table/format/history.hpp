@@ -1,5 +1,5 @@
 // What a table knows about its own past: which writes it has received, and how far back its
-// tombstones have been dropped. Format: docs/reference/objects-format.md.
+// tombstones have been dropped. Format: docs/internals/objects-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

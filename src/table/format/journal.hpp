@@ -1,5 +1,5 @@
 // The file in which a node keeps its object table: a header, then records in any order. Format:
-// docs/reference/objects-format.md.
+// docs/internals/objects-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The messages that nodes exchange about the object table. Format:
-// docs/reference/objects-format.md.
+// docs/internals/objects-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // One row of the object table, as it is sent and journalled. Format:
-// docs/reference/objects-format.md.
+// docs/internals/objects-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

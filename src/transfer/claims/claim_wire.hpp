@@ -1,5 +1,5 @@
 // Messages between a wanter and the registrars of a blob, and between a claimant and those of a
-// registry host. Each fits one sealed datagram. Format: docs/reference/wire-claims.md.
+// registry host. Each fits one sealed datagram. Format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bitfield.hpp"

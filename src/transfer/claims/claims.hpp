@@ -1,6 +1,6 @@
 // Collective fetch, both sides: the registrar's claim tables (this node as one of a blob's trio)
 // and the wanter's side (this node wants extents). Messages travel as opaque sealed datagrams.
-// Format: docs/design/origin-fetch.md.
+// Format: docs/internals/origin-fetch.md.
 #pragma once
 
 #include "base/bitfield.hpp"
@@ -111,7 +111,7 @@ struct WantState {
 /// rebuilt from WANTs; a claim names (node, incarnation, attempt); freed by release, completion, a
 /// new incarnation, death, or 3 missed PROGRESS (one each 250 ms). Each request for a granted
 /// extent needs a permit of its registry host (host_permits.hpp).
-/// @source docs/design/origin-fetch.md
+/// @source docs/internals/origin-fetch.md
 class Claims {
  public:
   explicit Claims(const ClaimsConfig& config);

@@ -1,5 +1,5 @@
 // The cluster's multicast group for fresh chunks: one datagram reaches all members that listen.
-// What is lost stays lost: peers offer it on sessions. Page: docs/reference/wire-transfer.md,
+// What is lost stays lost: peers offer it on sessions. Page: docs/internals/wire-transfer.md,
 // "Multicast"; decision D-178.
 #pragma once
 

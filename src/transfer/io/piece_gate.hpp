@@ -1,5 +1,5 @@
 // Decides when the next piece is given to the kernel, so that the host's send queue stays short.
-// Reasons: docs/design/scheduler.md.
+// Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "base/ids.hpp"

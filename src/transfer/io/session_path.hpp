@@ -1,5 +1,6 @@
 // Decides when a session is dialled again because its network path has failed or a better one may
-// be back. A core: TcpDriver reads the kernel's counters and dials. Page: docs/design/networks.md.
+// be back. A core: TcpDriver reads the kernel's counters and dials. Page:
+// docs/internals/networks.md.
 #pragma once
 
 #include "base/endpoint.hpp"

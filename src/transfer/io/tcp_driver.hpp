@@ -1,7 +1,7 @@
 // TcpDriver: the sockets of the transfer spoke. It listens, dials, shakes hands, and moves frames;
 // what they mean is the core's business. Handshakes and callbacks run on one strand, open
 // sessions on that or on threads of their own. Page:
-// docs/reference/wire-transfer.md.
+// docs/internals/wire-transfer.md.
 #pragma once
 
 #include "base/bytes.hpp"

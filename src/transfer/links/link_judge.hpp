@@ -1,5 +1,5 @@
 // Keeps the rate of this node's link: decides when to test it, and whether the node is slow.
-// Reasons: docs/design/links.md.
+// Reasons: docs/internals/links.md.
 #pragma once
 
 #include "base/prng.hpp"

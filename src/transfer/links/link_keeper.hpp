@@ -1,5 +1,5 @@
 // Derives this node's status from its link tests and from what all its swarms do.
-// Reasons: docs/design/links.md.
+// Reasons: docs/internals/links.md.
 #pragma once
 
 #include "transfer/links/link_judge.hpp"

@@ -1,5 +1,5 @@
 // Measures this node's link with frames of zeros, which its partners send back.
-// Format: docs/reference/wire-session.md.
+// Format: docs/internals/wire-session.md.
 #pragma once
 
 #include "transfer/output_queue.hpp"

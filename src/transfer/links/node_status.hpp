@@ -1,5 +1,5 @@
 // What a node tells the others about its link. It travels like a claim message; format:
-// docs/reference/wire-claims.md.
+// docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bytes.hpp"

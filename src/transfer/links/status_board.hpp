@@ -1,4 +1,4 @@
-// The link statuses of this node and the others. Reasons: docs/design/links.md.
+// The link statuses of this node and the others. Reasons: docs/internals/links.md.
 #pragma once
 
 #include "transfer/links/node_status.hpp"

@@ -1,5 +1,5 @@
 // Sends the cells that one swarm fetches to the multicast group, once for all nodes.
-// Reasons: docs/design/scheduler.md.
+// Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/multicast/multicast_group.hpp"

@@ -1,5 +1,5 @@
 // What all swarms of a node know about the cluster's multicast group: who sends there, and whether
-// this node may. Reasons: docs/design/scheduler.md.
+// this node may. Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "base/ids.hpp"

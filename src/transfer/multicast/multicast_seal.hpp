@@ -1,5 +1,5 @@
 // Datagrams of the cluster's multicast group: messages and payload frames as on a session, sealed
-// for all members at once. Layout: docs/reference/wire-transfer.md, "Multicast". No socket, no
+// for all members at once. Layout: docs/internals/wire-transfer.md, "Multicast". No socket, no
 // clock.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Sets of cells, the 16 KiB units in which the scheduler counts a blob's bytes.
-// Wire form: docs/reference/wire-session.md.
+// Wire form: docs/internals/wire-session.md.
 #pragma once
 
 #include "base/blob_layout.hpp"

@@ -1,4 +1,4 @@
-// The scheduler's messages on a session. Format: docs/reference/wire-session.md.
+// The scheduler's messages on a session. Format: docs/internals/wire-session.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The sending side of the scheduler, for all blobs of a node: it offers pieces while the uplink has
-// room, and sends those that are taken. Design: docs/design/scheduler.md.
+// room, and sends those that are taken. Design: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/links/status_board.hpp"

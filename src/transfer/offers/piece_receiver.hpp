@@ -1,5 +1,5 @@
 // The receiving side of the scheduler, for one swarm: it answers offers, and puts the pieces that
-// it has taken into their chunks. Design: docs/design/scheduler.md.
+// it has taken into their chunks. Design: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/offers/need_announcer.hpp"

@@ -1,5 +1,5 @@
 // What this node can send of one blob, who needs it, and which offer is the most useful.
-// The rules and their reasons: docs/design/scheduler.md.
+// The rules and their reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "base/time.hpp"

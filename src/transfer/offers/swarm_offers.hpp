@@ -1,5 +1,5 @@
 // One swarm's part in the scheduler. It owns the parts in this folder that belong to one blob, and
-// runs them in order. Design: docs/design/scheduler.md.
+// runs them in order. Design: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/multicast/cast_sender.hpp"

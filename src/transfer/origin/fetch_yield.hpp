@@ -1,5 +1,5 @@
 // Gives up the origin requests and claims that would make other nodes wait.
-// Reasons: docs/design/scheduler.md.
+// Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/offers/peer_cells.hpp"

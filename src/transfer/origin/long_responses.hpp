@@ -1,5 +1,5 @@
 // The origin's responses that several fetches of one swarm read in turn. Their chunks arrive
-// without a further request, so no request quota can hold them up (docs/design/origin-fetch.md).
+// without a further request, so no request quota can hold them up (docs/internals/origin-fetch.md).
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The size and timing of slices: the short upstream requests in which a blob with lazy readers is
-// fetched. Reasons: docs/design/origin-fetch.md.
+// fetched. Reasons: docs/internals/origin-fetch.md.
 #pragma once
 
 #include "base/limits.hpp"

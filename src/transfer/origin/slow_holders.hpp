@@ -1,5 +1,5 @@
 // Decides when a blob's holders are so much slower than its origin that the swarm fetches from the
-// origin beside them. Reasons: docs/design/origin-fetch.md.
+// origin beside them. Reasons: docs/internals/origin-fetch.md.
 #pragma once
 
 #include "transfer/origin/origin_requests.hpp"

@@ -55,7 +55,7 @@ class CandidateSet {
   /// Sorts both lists of candidates into the order in which they are to become peers.
   void rank(std::vector<NodeId>& holders, std::vector<NodeId>& wanters);
 
-  // Zones. Reasons: docs/design/zones.md.
+  // Zones. Reasons: docs/internals/zones.md.
   /// True once a candidate is in another zone.
   [[nodiscard]] bool has_zones() const { return has_zones_; }
   /// A node that is no candidate counts as being in this node's zone.

@@ -1,5 +1,5 @@
 // How many bulk requests a node sends to one origin at once. A part of OriginWindow; the reasons
-// are in docs/design/origin-fetch.md.
+// are in docs/internals/origin-fetch.md.
 #pragma once
 
 #include "base/time.hpp"

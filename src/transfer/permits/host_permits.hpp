@@ -1,6 +1,6 @@
 // Permits and pauses of registry hosts, both sides: this node asks the host's trio before it sends
 // a request for a claimed extent, and keeps the books of the hosts whose trio it belongs to.
-// Format: docs/design/origin-fetch.md.
+// Format: docs/internals/origin-fetch.md.
 #pragma once
 
 #include "base/crypto/siphash.hpp"
@@ -35,7 +35,7 @@ struct HostPermitsConfig {
 /// twice (50, 100 ms), then the next rank; all silent: this node grants itself as many as its share
 /// of the limit, and asks again after 5 s. Liveness beats the limit: nothing waits for longer
 /// because somebody is gone than these half a second.
-/// @source docs/design/origin-fetch.md
+/// @source docs/internals/origin-fetch.md
 class HostPermits {
  public:
   struct Send {

@@ -1,5 +1,5 @@
 // The registrar's side of chunk leases: which node is fetching which chunk. Protocol:
-// docs/reference/wire-claims.md.
+// docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/ids.hpp"

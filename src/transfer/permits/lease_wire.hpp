@@ -1,5 +1,5 @@
 // Lease messages: which node fetches which chunks for lazy readers. They travel in the same
-// datagrams as claim messages; format: docs/reference/wire-claims.md.
+// datagrams as claim messages; format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bytes.hpp"

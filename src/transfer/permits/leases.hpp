@@ -1,5 +1,5 @@
 // Chunk leases of one node: it asks for them before it fetches for lazy readers, and it keeps the
-// table for the blobs whose first registrar it is. Protocol: docs/design/origin-fetch.md.
+// table for the blobs whose first registrar it is. Protocol: docs/internals/origin-fetch.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // What holders say when a download from them is slow: their upload limit, and how fast the origin
-// was for them. The messages travel like claim messages; format: docs/reference/wire-claims.md.
+// was for them. The messages travel like claim messages; format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/error.hpp"

@@ -1,5 +1,5 @@
 // What all swarms of a node receive, and whether its prefetches should pause for its clients.
-// Reasons: docs/design/scheduler.md.
+// Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "content/origin_pace.hpp"

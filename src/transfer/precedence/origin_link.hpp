@@ -1,5 +1,5 @@
 // The way to the origins, which the nodes of a cluster may share. It pauses this node's prefetches
-// for the clients of any node. Reasons: docs/design/scheduler.md.
+// for the clients of any node. Reasons: docs/internals/scheduler.md.
 #pragma once
 
 #include "transfer/links/recent_rate.hpp"

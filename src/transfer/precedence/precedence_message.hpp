@@ -1,5 +1,5 @@
 // The notices by which waiting clients go before prefetches. They travel like claim messages;
-// format: docs/reference/wire-claims.md.
+// format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/bytes.hpp"

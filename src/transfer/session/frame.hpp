@@ -1,6 +1,6 @@
 // The record layer of a session's byte stream: headers, the incremental decoder, and the joining of
 // control messages. It knows lengths and kinds, no keys (session_crypt.hpp). Page:
-// docs/reference/wire-transfer.md, "Records".
+// docs/internals/wire-transfer.md, "Records".
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The handshake of a session, without I/O: preamble, three Noise messages, proof of identity,
-// negotiation. Page: docs/reference/wire-transfer.md, "Preamble" and "Handshake".
+// negotiation. Page: docs/internals/wire-transfer.md, "Preamble" and "Handshake".
 #pragma once
 
 #include "base/bytes.hpp"

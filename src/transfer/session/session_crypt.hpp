@@ -1,6 +1,6 @@
 // Sealing and opening the records of one session: control by the Noise transport cipher
 // (libsodium), payload by keys of its own through libaegis, or through OpenSSL where one side has
-// no AES in hardware or no AEGIS. Page: docs/reference/wire-transfer.md, "Records".
+// no AES in hardware or no AEGIS. Page: docs/internals/wire-transfer.md, "Records".
 #pragma once
 
 #include "base/bytes.hpp"

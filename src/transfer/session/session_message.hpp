@@ -1,5 +1,5 @@
 // Control messages between the two ends of a transfer session, as msgpack arrays.
-// Used by the exchange; format: docs/reference/wire-session.md.
+// Used by the exchange; format: docs/internals/wire-session.md.
 #pragma once
 
 #include "base/bitfield.hpp"

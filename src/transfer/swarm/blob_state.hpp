@@ -97,8 +97,8 @@ class BlobState {
   [[nodiscard]] bool is_own_link() const { return layout_.chunk_count() == 1 && !is_provisional_; }
   /// True for less than one block, which is not worth an offer, a signature or a journal.
   [[nodiscard]] bool is_small() const { return size_ && *size_ < block_bytes; }
-  /// True if the blob's bytes travel in pieces (docs/design/scheduler.md). Otherwise whole chunks
-  /// are requested. False while the size is unknown.
+  /// True if the blob's bytes travel in pieces (docs/internals/scheduler.md). Otherwise whole
+  /// chunks are requested. False while the size is unknown.
   [[nodiscard]] bool may_offer() const {
     return passes_cells_ && !is_transient_ && !is_recovering() && size_ && !is_small();
   }

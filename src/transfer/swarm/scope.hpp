@@ -1,6 +1,6 @@
 // The origin in a swarm's key is a server, optionally followed by a scope and a mode. The scope
 // limits where the bytes may come from, and swarms of different scopes exchange nothing. Reasons:
-// docs/design/security.md.
+// docs/internals/security.md.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ enum class SwarmMode : std::uint8_t {
   transient,  ///< see transient.hpp
   recovery,   ///< the claims after a digest mismatch
   /// The key's digest is a stand-in, and the real one is whatever the attested chunks hash to.
-  /// Reasons: docs/design/objects.md.
+  /// Reasons: docs/internals/objects.md.
   provisional,
 };
 inline constexpr std::string_view provisional_suffix = " provisional";

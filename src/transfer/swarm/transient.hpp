@@ -1,5 +1,5 @@
 // Transient swarms take a blob from its holders for one reader that stores it itself. They keep
-// only a window in memory, and they neither claim nor serve. Reasons: docs/design/cache.md.
+// only a window in memory, and they neither claim nor serve. Reasons: docs/internals/cache.md.
 #pragma once
 
 #include "base/limits.hpp"

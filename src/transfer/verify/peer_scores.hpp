@@ -15,7 +15,7 @@ namespace waggle::transfer {
 /// Points per node, by default decaying by 10 a minute; 100 points ban for 10 minutes, doubling per
 /// ban up to 24 h. Holds at most limits::members_max nodes: the one with the lowest score goes
 /// first.
-/// @source docs/design/verification.md
+/// @source docs/internals/verification.md
 class PeerScores {
  public:
   PeerScores() = default;

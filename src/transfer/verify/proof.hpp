@@ -1,6 +1,6 @@
 // How chunks prove themselves: midstate links from the initial value to the digest, and CRECs
 // signed by the node that
-// took a chunk from upstream. Pure functions and values. Format: docs/reference/wire-session.md.
+// took a chunk from upstream. Pure functions and values. Format: docs/internals/wire-session.md.
 #pragma once
 
 #include "base/blob_layout.hpp"
@@ -73,7 +73,7 @@ struct CrecSubject {
   ChunkIndex chunk{};
   bool is_head = false;
 };
-/// A signed statement "upstream gave me this chunk". @source docs/design/verification.md
+/// A signed statement "upstream gave me this chunk". @source docs/internals/verification.md
 struct Crec {
   ChunkHash hash{};
   NodePublicKey signer;

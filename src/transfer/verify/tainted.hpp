@@ -1,5 +1,5 @@
 // Digests whose bytes turned out wrong after some of them may have been given out. Used by the
-// exchange; what follows from the mark: docs/design/verification.md.
+// exchange; what follows from the mark: docs/internals/verification.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,6 +1,6 @@
 // What must hold after any event, looked at from outside the cores. Simulator::step() calls them in
-// every scenario; docs/design/testing.md lists them. A broken one ends the program with the story
-// so far.
+// every scenario; docs/internals/testing.md lists them. A broken one ends the program with the
+// story so far.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // A generated job: a cluster, one blob, and what each node reads of it and when.
-// See "Generated jobs" in docs/design/testing.md.
+// See "Generated jobs" in docs/internals/testing.md.
 #pragma once
 
 #include "sim/worlds/swarm_world.hpp"

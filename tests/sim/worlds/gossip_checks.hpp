@@ -1,5 +1,5 @@
-// What must hold in a GossipWorld whatever happens to it: the invariants of docs/design/testing.md
-// that gossip alone can break, looked at from outside the cores.
+// What must hold in a GossipWorld whatever happens to it: the invariants of
+// docs/internals/testing.md that gossip alone can break, looked at from outside the cores.
 #pragma once
 
 #include "sim/worlds/gossip_world.hpp"

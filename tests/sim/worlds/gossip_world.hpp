@@ -1,5 +1,5 @@
 // Thousands of real Gossip objects on a virtual network: what simulator.hpp is for distributors, at
-// the size of a large cluster. docs/design/testing.md says which questions each of them answers.
+// the size of a large cluster. docs/internals/testing.md says which questions each of them answers.
 //   sim::GossipWorld world({.node_count = 1000, .seed = 1, .link = {.loss = 0.01}});
 //   world.warm_start(); world.crash(7); world.run_until(sim::agree, 60s);
 #pragma once

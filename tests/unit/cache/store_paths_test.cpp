@@ -9,7 +9,7 @@ using namespace waggle;
 using namespace waggle::cache;
 
 TEST_SUITE("cache/store_paths") {
-  TEST_CASE("the layout is what docs/reference/cache-format.md says") {
+  TEST_CASE("the layout is what docs/internals/cache-format.md says") {
     const StorePaths paths("/var/lib/waggle");
     const std::string hex = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
     const Digest abc = sha256_of(as_bytes("abc"));

@@ -1,5 +1,5 @@
 // The wire and disk formats of the object table. The vectors follow
-// docs/reference/objects-format.md and the MessagePack specification.
+// docs/internals/objects-format.md and the MessagePack specification.
 #include "base/limits.hpp"
 #include "table/format/journal.hpp"
 #include "table/format/message.hpp"

@@ -266,7 +266,7 @@ inline std::vector<ChunkHash> blocks_of(const BlobLayout& layout, ChunkIndex chu
   return hashes;
 }
 
-/// A CREC's record: docs/reference/wire-session.md.
+/// A CREC's record: docs/internals/wire-session.md.
 inline std::size_t record_bytes(const std::optional<LinkProof>& link) {
   if (!link) return 129;
   return link->is_last ? 161 : 193;

@@ -7,7 +7,7 @@
 namespace waggle::node {
 
 /// The first node hashes the object in order, and shares the midstates. With those, the others hash
-/// it in parallel. Format: docs/reference/wire-claims.md.
+/// it in parallel. Format: docs/internals/wire-claims.md.
 class JoinedObject {
  public:
   /// @param job  must outlive the object

@@ -1,5 +1,5 @@
 // The list of a pin's objects and their segments, as a named blob. With it any node can mount the
-// pinned version without the store. Format: docs/reference/cache-format.md.
+// pinned version without the store. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "content/blob_writer.hpp"

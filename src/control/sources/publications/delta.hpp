@@ -1,5 +1,5 @@
 // The difference between two files, block by block.
-// Format: docs/reference/publication-format.md.
+// Format: docs/internals/publication-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // Finds the base of a changed file, and where its bytes lie in that base. A core.
-// Design: docs/design/publications.md.
+// Design: docs/internals/publications.md.
 #pragma once
 
 #include "control/sources/publications/delta.hpp"

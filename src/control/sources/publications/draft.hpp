@@ -1,5 +1,5 @@
 // The shared names by which other nodes follow a publication that is still being read.
-// Format: docs/reference/publication-format.md.
+// Format: docs/internals/publication-format.md.
 #pragma once
 
 #include "base/digest.hpp"

@@ -1,5 +1,5 @@
 // Where `waggle drain` pins a version of a publication. A core. Design:
-// docs/design/publications.md.
+// docs/internals/publications.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The versions and the owner of one publication's name, and the rules that change them. A core.
-// Design: docs/design/names.md.
+// Design: docs/internals/names.md.
 #pragma once
 
 #include "control/snapshots/local_versions.hpp"

@@ -1,4 +1,4 @@
-// The two sources of publications' jobs. Design: docs/design/publications.md.
+// The two sources of publications' jobs. Design: docs/internals/publications.md.
 #pragma once
 
 #include "control/engine/job_source_driver.hpp"

@@ -1,5 +1,5 @@
 // What a publication's history means for one node's copies: who may read them, and how long they
-// stay pinned. A core. Design: docs/design/publications.md.
+// stay pinned. A core. Design: docs/internals/publications.md.
 #pragma once
 
 #include "control/sources/publications/publication_history.hpp"

@@ -1,4 +1,4 @@
-// One publication of a version, and its record. Format: docs/reference/name-records.md.
+// One publication of a version, and its record. Format: docs/internals/name-records.md.
 #pragma once
 
 #include "control/snapshots/publication.hpp"

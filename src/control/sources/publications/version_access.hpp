@@ -1,4 +1,4 @@
-// Whether the versions of one publication are public. A core. Design: docs/design/names.md.
+// Whether the versions of one publication are public. A core. Design: docs/internals/names.md.
 #pragma once
 
 #include "control/sources/publications/published_version.hpp"

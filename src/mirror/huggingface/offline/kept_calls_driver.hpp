@@ -1,5 +1,5 @@
 // The Hub's last answers to the API calls that are passed on, for an outage. A library's calls
-// change with its releases, so there is no list of them. Design: docs/design/huggingface.md.
+// change with its releases, so there is no list of them. Design: docs/internals/huggingface.md.
 #pragma once
 
 #include "base/limits.hpp"

@@ -1,4 +1,4 @@
-// Chooses among the stored listings of one revision. A core; design: docs/design/huggingface.md.
+// Chooses among the stored listings of one revision. A core; design: docs/internals/huggingface.md.
 #pragma once
 
 #include "base/digest.hpp"

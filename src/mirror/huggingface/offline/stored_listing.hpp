@@ -1,5 +1,5 @@
 // All that clients ask the Hub about one commit, as one blob, and the answers that follow from it.
-// Format: docs/reference/cache-format.md.
+// Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/digest.hpp"

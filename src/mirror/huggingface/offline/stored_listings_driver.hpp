@@ -1,5 +1,5 @@
 // Finds the stored listing that may answer a caller in the Hub's place, and decides how long the
-// Hub gets first. Design: docs/design/huggingface.md.
+// Hub gets first. Design: docs/internals/huggingface.md.
 #pragma once
 
 #include "content/shared_lookups.hpp"

@@ -1,4 +1,4 @@
-// A mark stands for all terms up to its own. Format: docs/reference/cache-format.md.
+// A mark stands for all terms up to its own. Format: docs/internals/cache-format.md.
 #include "mirror/huggingface/xet/early_terms.hpp"
 
 #include "base/assert.hpp"

@@ -1,5 +1,5 @@
 // Remembers which bytes xet clients have got before their file's proof, and revokes their plans if
-// those were wrong. A core. Design: docs/design/xet.md.
+// those were wrong. A core. Design: docs/internals/xet.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The download half of the xet protocol, for files that are cut into equal terms. A core.
-// Design: docs/design/xet.md. Source: xet-core 1.6.
+// Design: docs/internals/xet.md. Source: xet-core 1.6.
 #pragma once
 
 #include "base/limits.hpp"

@@ -1,5 +1,5 @@
 // A xet store on the Hub port: tokens, plans and data, made from ordinary blobs.
-// Design: docs/design/xet.md.
+// Design: docs/internals/xet.md.
 #pragma once
 
 #include "mirror/huggingface/hub_reply_driver.hpp"

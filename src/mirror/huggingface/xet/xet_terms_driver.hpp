@@ -1,5 +1,5 @@
 // The bytes of xet terms. The client verifies nothing, so a file's last term leaves only when all
-// that left before it is known to be right. Design: docs/design/xet.md.
+// that left before it is known to be right. Design: docs/internals/xet.md.
 #pragma once
 
 #include "content/shared_lookups.hpp"

@@ -1,5 +1,5 @@
 // Tells the cluster which bucket names this node backs, so that no member uses one for a local
-// bucket. A core; format: docs/reference/wire-claims.md.
+// bucket. A core; format: docs/internals/wire-claims.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,5 +1,5 @@
 // The table of local buckets on the daemon's thread: connects the sans-IO core (table/) to the
-// cluster, the cache and the journal file. Mechanism: docs/design/local-buckets.md.
+// cluster, the cache and the journal file. Mechanism: docs/internals/local-buckets.md.
 #pragma once
 
 #include "content/blob_store.hpp"

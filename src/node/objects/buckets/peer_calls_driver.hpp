@@ -1,5 +1,5 @@
 // Requests with one reply between the object drivers of two nodes, for the messages that carry
-// bytes of pieces. Format: docs/reference/objects-format.md.
+// bytes of pieces. Format: docs/internals/objects-format.md.
 #pragma once
 
 #include "base/error.hpp"

@@ -1,4 +1,4 @@
-// The messages of the segment directory. Format: docs/reference/wire-directory.md.
+// The messages of the segment directory. Format: docs/internals/wire-directory.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // One node of the directory: its table, its requests to other nodes, and the publishing of the keys
-// that it holds. Sans-IO. Messages: docs/reference/wire-directory.md.
+// that it holds. Sans-IO. Messages: docs/internals/wire-directory.md.
 #pragma once
 
 #include "content/segments/record.hpp"

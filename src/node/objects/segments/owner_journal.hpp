@@ -1,4 +1,4 @@
-// The format of the file `segment-owners`: docs/reference/cache-format.md.
+// The format of the file `segment-owners`: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/digest.hpp"

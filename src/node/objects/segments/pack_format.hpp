@@ -1,5 +1,5 @@
 // The bytes of a record, of a pack of records, and of the journal that indexes the packs. Formats:
-// docs/reference/cache-format.md.
+// docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

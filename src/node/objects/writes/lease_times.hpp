@@ -1,5 +1,5 @@
 // How long leases last and when they are renewed, by the size of the cluster. The reasons are in
-// docs/design/consistency.md.
+// docs/internals/consistency.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // The bytes of the file that keeps the log of writes, the members and the node's clock across
-// restarts. Sans-IO. Format: docs/reference/cache-format.md.
+// restarts. Sans-IO. Format: docs/internals/cache-format.md.
 #pragma once
 
 #include "base/bytes.hpp"

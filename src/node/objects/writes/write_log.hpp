@@ -1,5 +1,5 @@
 // The latest writes to backed buckets, as one numbered sequence for each process that made some.
-// Sans-IO. The design is in docs/design/consistency.md.
+// Sans-IO. The design is in docs/internals/consistency.md.
 #pragma once
 
 #include "content/versions/freshness.hpp"

@@ -1,5 +1,5 @@
 // The datagrams with which nodes tell each other of writes to backed buckets. Format:
-// docs/reference/wire-writes.md.
+// docs/internals/wire-writes.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // Tells all members of this node's writes to backed buckets, and decides whether this node knows
-// all of theirs. Sans-IO. The design is in docs/design/consistency.md.
+// all of theirs. Sans-IO. The design is in docs/internals/consistency.md.
 #pragma once
 
 #include "node/objects/writes/read_leases.hpp"

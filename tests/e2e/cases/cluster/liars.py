@@ -1,6 +1,6 @@
 """One hostile member among five (tests/liar): the four others get the truth, ban the liar and nobody else.
 
-Only WAGGLE_LIARS=all lists them: CI has no time for seven clusters. What each lie may cost: docs/design/verification.md.
+Only WAGGLE_LIARS=all lists them: CI has no time for seven clusters. What each lie may cost: docs/internals/verification.md.
 """
 
 import http.client

@@ -25,7 +25,7 @@ def checks_of(found):
 
 
 def key_id(path):
-    """The byte by which packets name a key: docs/reference/wire-gossip.md."""
+    """The byte by which packets name a key: docs/internals/wire-gossip.md."""
     with open(path) as file:
         return hashlib.blake2b(base64.b64decode(file.read()), digest_size=16).digest()[0]
 

@@ -96,7 +96,7 @@ def check_no_other_methods(proxy):
 
 
 def check_publication(node, proxy):
-    """An upload and a download of the file `a`, written from docs/reference/publication-format.md."""
+    """An upload and a download of the file `a`, written from docs/internals/publication-format.md."""
     outline = b"\x94\x01\xc4\x00" + b"\x98\xc4\x01a\x00\x02\x00\xc4\x00\xc4\x21\x01" + bytes(32) + b"\x00\x00" + b"\x90"
     body = len(outline).to_bytes(8, "little") + outline + b"hi" + b"\n"
     answer = http_request("POST", f"{proxy.url}/api/v1/publications?what=waggle://a", body=body)

@@ -12,7 +12,7 @@ NS = f"?ns={HOST}"
 
 
 def blob_file(node, digest):
-    """Where docs/reference/cache-format.md says that a complete blob lies."""
+    """Where docs/internals/cache-format.md says that a complete blob lies."""
     text = digest.removeprefix("sha256:")
     return os.path.join(node.config["node"]["data_dir"], "blobs", "sha256", text[:2], text)
 

@@ -54,7 +54,7 @@ class Readers:
 
 
 def stored(data_dir):
-    """{digest: its file} of docs/reference/cache-format.md's complete blobs."""
+    """{digest: its file} of docs/internals/cache-format.md's complete blobs."""
     return {"sha256:" + os.path.basename(path): path for path in glob.glob(f"{data_dir}/blobs/sha256/*/*")}
 
 

@@ -1,6 +1,6 @@
 """The table fault x client: each row has an upstream, a daemon and a client of its own; one set of rules judges all.
 
-docs/design/origin-fetch.md shows its results.
+docs/internals/origin-fetch.md shows its results.
 """
 
 import concurrent.futures

@@ -7,7 +7,7 @@ ROOT = 0
 
 
 def version_of(files):
-    """As docs/reference/publication-format.md defines it, for a flat tree without programs."""
+    """As docs/internals/publication-format.md defines it, for a flat tree without programs."""
     text = "".join(f"0 {path}\0{hashlib.sha256(files[path]).hexdigest()}\0" for path in sorted(files))
     return "sha256:" + hashlib.sha256(text.encode()).hexdigest()
 

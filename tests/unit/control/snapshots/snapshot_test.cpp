@@ -1,4 +1,4 @@
-// The files of snapshots and mounts, against docs/reference/cache-format.md.
+// The files of snapshots and mounts, against docs/internals/cache-format.md.
 #include "control/snapshots/snapshot.hpp"
 
 #include <doctest/doctest.h>

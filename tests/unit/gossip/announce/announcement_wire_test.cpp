@@ -1,4 +1,4 @@
-// Golden vectors (packed by hand from docs/reference/wire-announcements.md), truncation, and every
+// Golden vectors (packed by hand from docs/internals/wire-announcements.md), truncation, and every
 // limit plus one.
 #include "gossip/announce/announcement_wire.hpp"
 

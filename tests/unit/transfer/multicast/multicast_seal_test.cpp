@@ -69,7 +69,7 @@ TEST_SUITE("transfer/multicast_seal") {
     CHECK(sealed_part(next_run.seal({}, &header, as_bytes("bytes"))) != first);
   }
 
-  // Both were sealed by the description in docs/reference/wire-transfer.md, with Python's hashlib
+  // Both were sealed by the description in docs/internals/wire-transfer.md, with Python's hashlib
   // and the packages cryptography and aeg.
   TEST_CASE("every build opens AES-256-GCM, and AEGIS-128L only with libaegis") {
     const ClusterKey zeros{SecretKey{}};

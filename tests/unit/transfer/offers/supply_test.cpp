@@ -1,4 +1,4 @@
-// Which piece a sender offers next, and to whom (docs/design/scheduler.md).
+// Which piece a sender offers next, and to whom (docs/internals/scheduler.md).
 #include "transfer/offers/supply.hpp"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-// Golden vectors, truncation and limits of the session messages (docs/reference/wire-session.md).
+// Golden vectors, truncation and limits of the session messages (docs/internals/wire-session.md).
 #include "transfer/session/session_message.hpp"
 
 #include "base/blob_layout.hpp"
