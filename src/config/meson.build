@@ -15,5 +15,5 @@ config_lib = static_library('waggle_config',
   'validation.cpp',
   'yaml_document.cpp',
   override_options: control_options, implicit_include_directories: false,
-  dependencies: [http_core_dep, yaml_dep])
+  dependencies: [http_core_dep, fmt_dep, yaml_dep])
 config_dep = declare_dependency(link_with: config_lib, dependencies: [http_core_dep])
