@@ -40,6 +40,8 @@ manual_sources = files(
   '../docs/guide/operations.md',
   '../docs/guide/troubleshooting.md',
   '../docs/reference/configuration.md',
+  '../docs/reference/configuration-syntax.md',
+  '../docs/reference/credentials.md',
 )
 foreach page : ['waggled.8', 'waggle.1', 'waggle.yaml.5']
   manual += custom_target(page, input: ['manual/man.py', 'manual' / page + '.md'], output: page, capture: true,

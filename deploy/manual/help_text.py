@@ -31,6 +31,7 @@ class Command:
 
 
 _ENTRY = re.compile(r"^  (\S.*?)(?:\s{2,}(\S.*))?$")
+_HEAD_WIDTH = 28
 
 
 def _entry(head, text):
@@ -50,7 +51,8 @@ def _entries(lines):
             found.append([match.group(1), match.group(2) or ""])
         elif line.strip() and found:
             found[-1][1] = (found[-1][1] + " " + line.strip()).strip()
-    return [_entry(head, text) for head, text in found]
+    # A head that just fits its column is followed by a single space.
+    return [_entry(head, text) if text else _entry(head[:_HEAD_WIDTH].strip(), head[_HEAD_WIDTH:]) for head, text in found]
 
 
 def _in_older_layout(text):

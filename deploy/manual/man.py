@@ -56,8 +56,8 @@ def roff(markdown):
                 lines += row(cells(table[0]), line)
         elif line.startswith("# "):
             lines.append(f'.SH "{escaped(line[2:])}"')
-        elif line.startswith("## "):
-            lines.append(f'.SS "{escaped(line[3:])}"')
+        elif line.startswith(("## ", "### ")):
+            lines.append(f'.SS "{escaped(line.lstrip("# "))}"')
         elif line.startswith("- "):
             lines += [".IP \\(bu 2", inline(line[2:])]
         elif not line:

@@ -11,9 +11,10 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 import linters
-from rules import empty_cases, iterators, order, versions
+from rules import empty_cases, generated, iterators, order, versions
 from rules import transfer as transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -252,6 +253,11 @@ def rule_empty_cases(tree):
     return [f"{name}:{number}: the case checks nothing" for name, numbers in lines.items() for number in numbers]
 
 
+def rule_generated(tree):
+    """the generated reference pages are up to date"""
+    return generated.stale_pages(Path(tree.root))
+
+
 def rule_exemptions(tree):
     """every file that is exempt from the linters exists"""
     return [f"{linters.EXEMPT}: remove {name}, or rename it there if it moved"
@@ -280,7 +286,8 @@ def rule_tidy(tree):
 
 RULES = (rule_format, rule_spokes, rule_order, rule_world, rule_cores_include_no_driver, rule_spawn, rule_iterators,
          rule_one_file_per_class, rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
-         rule_no_copies, rule_version, rule_empty_cases, rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
+         rule_no_copies, rule_version, rule_empty_cases, rule_generated, rule_exemptions, rule_ruff, rule_mypy,
+         rule_shellcheck, rule_tidy)
 
 # The order in the tree of the self-test.
 LAYERS = """| layer of `node` | content |
@@ -400,7 +407,7 @@ def self_test():
         for rule, name, text in HARMLESS:
             if found := findings_with(rule, root, name, text):
                 failures.append(f"{rule.__name__} objects to {name}: {found}")
-    return failures
+    return failures + generated.self_test(Path(ROOT))
 
 
 def main():

@@ -57,7 +57,7 @@ def ruff(root: str, files: list[str]) -> list[str]:
 def mypy(root: str, files: list[str]) -> list[str]:
     """Tests need no annotations. Exempt modules have none, so calls into them are allowed."""
     names = [name for name in new_files(root, files) if name.endswith(".py") and not name.startswith("tests/")]
-    command = ["env", "MYPYPATH=tests/e2e:bench",  # benchmarks use the end-to-end harness
+    command = ["env", "MYPYPATH=tests/e2e:bench:deploy/manual",  # the harness for benchmarks, help_text for ./dev docs
                str(VENV / "mypy"), "--strict", "--allow-untyped-calls", "--follow-imports=silent",
                "--cache-dir=build/mypy", "--no-error-summary"]
     return run_on(root, command, names)

@@ -1,4 +1,6 @@
 // Families and their help texts. Counters that a core keeps are mirrored by their increase.
+// `./dev docs` generates docs/reference/metrics.md from the definitions and the comments above
+// them; dev.d/docs/reference/metrics.py describes their form.
 #include "ops/metrics.hpp"
 
 #include <prometheus/counter.h>
@@ -118,52 +120,81 @@ struct Metrics::Impl {
         .Register(registry);
   }
 
+  // Labels: `state`: alive, suspect, faulty, left.
   Family<Gauge>& members =
       gauges("members", "Cluster members that this node sees, including itself, by state");
   Gauge& cloned_identities =
       gauges("cloned_identities", "Node identities that two processes used in the last 10 minutes")
           .Add({});
+  // Labels: `kind`: versions, pins, refusals, unpins, refutations, tombstones.
+  //
+  // See their [limits](docs/internals/name-records.md#limits).
   Family<Gauge>& name_records =
       gauges("name_records", "Name records in this node's copy of the table, by kind");
+  // Labels: `state`: healthy, full, read-only, hung, failed.
+  //
+  // See [a sick disk](docs/guide/operations.md#a-sick-disk).
   Family<Gauge>& disk_state =
       gauges("disk_state", "1 for the state of the data directory's disk, 0 for the others");
+  // Labels: `disk`: its path; `state`: healthy, full, read-only, hung, failed, missing.
+  //
+  // See [several disks](docs/guide/disks.md).
   Family<Gauge>& cache_disk_state =
       gauges("cache_disk_state", "1 for the state of each disk of cache.disks, 0 for the others");
+  // See [when pulls bypass waggle](docs/guide/kubernetes.md#when-pulls-bypass-waggle).
   Gauge& bypassed =
       gauges("runtime_bypassed",
              "1 if the container runtime is known not to pull through waggle, otherwise 0")
           .Add({});
+  // Labels: `state`: ready, fetching, failed.
+  //
+  // It is absent on a node with neither [Pins](docs/guide/pins.md) nor `preload`.
   Family<Gauge>& declared_pins =
       gauges("declared_pins", "Pins and preload entries that select this node, by their state");
   Gauge& paused = gauges("paused", "1 while transfers with peers are paused, otherwise 0").Add({});
+  // While it is 0, the node answers 503 for local buckets. A node that never reaches a member keeps
+  // it at 0, even if nobody uses them.
   Gauge& objects_synced =
       gauges("objects_synced", "1 once this node has the table of local buckets, otherwise 0")
           .Add({});
+  // It counts for the whole cluster, so aggregate it with `max`, not `sum`. With `objects.replicas:
+  // 1`, it is above 0 for seconds while a node restarts.
   Gauge& objects_lost =
       gauges("objects_lost", "Objects of local buckets without a good copy on a live node").Add({});
+  // It includes the lost ones, and counts for the whole cluster, so aggregate it with `max`.
+  //
+  // It is above 0 for seconds while a node restarts. A node that has missed a holder's notice is
+  // late by up to half a second for each holder, here and in the counts of lost and misplaced
+  // objects.
   Gauge& objects_under_replicated =
       gauges("objects_under_replicated",
              "Objects with fewer confirmed copies than objects.replicas")
           .Add({});
+  // It counts for the whole cluster, so aggregate it with `max`.
   Gauge& objects_misplaced =
       gauges("objects_misplaced",
              "Objects with their copies in too few zones, or with too many copies")
           .Add({});
+  // Damaged ones are set aside until they are repaired.
   Gauge& replicas_damaged =
       gauges("replicas_damaged", "Blobs of this node's replicas that are damaged or missing")
           .Add({});
+  // These are the replicas of local buckets.
   Gauge& replica_bytes =
       gauges("replica_bytes", "Size of the objects that this node holds").Add({});
   Gauge& mounts = gauges("mounts", "Mounts on this node").Add({});
   Gauge& mounts_damaged = gauges("mounts_damaged", "Mounts with a file that may be wrong").Add({});
   Gauge& mounted_bytes = gauges("mounted_bytes", "Size of the mounted versions, each once").Add({});
   Gauge& jobs_running = gauges("jobs_running", "Running jobs, such as warms and mounts").Add({});
+  // Labels: `port`: mirror, huggingface, objects, ops.
   Family<Gauge>& client_connections =
       gauges("client_connections",
              "Open client connections by port; one to a port with TLS counts as three");
+  // See [client connections](docs/internals/connections.md).
   Gauge& client_connections_max =
       gauges("client_connections_max", "Limit on the client connections of all ports together")
           .Add({});
+  // Labels: `state`: running, waiting.
   Family<Gauge>& client_requests =
       gauges("client_requests", "Client requests that run or wait for their turn");
   Gauge& client_requests_max =
@@ -172,6 +203,9 @@ struct Metrics::Impl {
   Counter& client_evictions =
       counters("client_evictions_total", "Idle client connections closed to make room for new ones")
           .Add({});
+  // Labels: `limit`: connections, requests.
+  //
+  // `connections` includes a lack of descriptors.
   Family<Counter>& client_refusals =
       counters("client_refusals_total", "Clients refused with 503, by the limit that they met");
   Gauge& index_digests = gauges("index_digests", "Distinct digests in the content index").Add({});
@@ -179,6 +213,16 @@ struct Metrics::Impl {
       gauges("index_facts", "Entries in the content index, one for each holder of each digest")
           .Add({});
   Gauge& index_bytes = gauges("index_bytes", "Memory used by the content index").Add({});
+  // The buckets range from 10 ms to 30 s.
+  //
+  // The lag runs from the moment a node logs an announcement until this node applies it, for the
+  // oldest of each batch. Each hop adds the time for which it held the announcement, so no clocks
+  // are compared. The lag leaves out time on the wire, and queueing above 192 KiB/s.
+  //
+  // Ages are rounded to 4 ms below 64 ms, else to between 1/16 and 1/8 of their value, up to 61 s.
+  // Above 20 KB/s a sender stamps about one batch in eight. A repaired loss counts in full if its
+  // age is known, as it is for a single lost batch. Whole-set transfers, and announcements from
+  // before the two nodes met, do not count.
   Histogram& announcement_lag =
       histograms("announcement_lag_seconds",
                  "Time until this node learns that another node has added or removed content")
@@ -188,62 +232,126 @@ struct Metrics::Impl {
       counters("gossip_tx_bytes_total", "UDP payload bytes of gossip sent").Add({});
   Counter& gossip_rx =
       counters("gossip_rx_bytes_total", "UDP payload bytes of gossip received").Add({});
+  // Labels: `dir`: tx, rx.
   Family<Counter>& gossip_packets = counters("gossip_packets_total", "Gossip packets by direction");
+  // Labels: `protocol`: membership, announcements, name_records, leases, directory, object_table,
+  // link_tests, other.
+  //
+  // A datagram counts with its IP and UDP headers, and a message on a session without headers.
+  // `other` is the remaining datagrams, such as claims.
   Family<Counter>& background_bytes =
       counters("background_bytes_total", "Bytes sent to members apart from downloads, by protocol");
+  // Labels: `protocol`, as for `waggle_background_bytes_total`.
+  //
+  // A message on a session counts as one packet.
   Family<Counter>& background_packets = counters(
       "background_packets_total", "Packets sent to members apart from downloads, by protocol");
+  // Labels: `reason`: unknown_key, unauthenticated, unknown_type, over_rate, replay, malformed,
+  // other.
+  //
+  // `unknown_key`: the sender uses a key that this node lacks. `unauthenticated`: another cluster
+  // name, another key with the same ID, or damage. `unknown_type`: from a newer version.
+  // `over_rate`: over 1,024 first pings per second.
   Family<Counter>& gossip_dropped =
       counters("gossip_dropped_total", "Gossip packets dropped, by reason");
+  // Labels: `protocol`; `source`: local, peer, upstream.
+  //
+  // A download counts under the protocol that requested it first.
+  //
+  // `upstream` counts bytes on arrival, even if they are discarded later. `peer` counts chunks once
+  // verified. `local` counts blob bodies (not manifests) that were complete when requested, and
+  // chunks that a resumed download kept over a restart.
   Family<Counter>& bytes = counters("bytes_total", "Content bytes by protocol and source");
   /// The series of `bytes`. Some count thousands of times a second, and a lookup by labels is slow.
   std::array<std::array<Counter*, source_names.size()>, protocol_names.size()> bytes_of{};
   Counter& upload = counters("upload_bytes_total", "Content bytes sent to peers").Add({});
+  // It includes duplicates. See [zones](docs/guide/operations.md#zones).
   Counter& cross_zone =
       counters("cross_zone_bytes_total", "Content bytes received from peers in other zones")
           .Add({});
+  // They count when their chunk is verified.
   Counter& relayed = counters("relayed_bytes_total",
                               "Bytes from peers that arrived in offered or multicast pieces")
                          .Add({});
+  // A block has 64 KiB; a smaller piece counts as one.
   Counter& relay_repairs = counters("relay_repaired_blocks_total",
                                     "Blocks that were needed again because a piece came too late")
                                .Add({});
+  // They were taken again.
   Counter& relay_failures =
       counters("relay_failures_total", "Chunks made of pieces that failed verification").Add({});
+  // Labels: `code`.
+  //
+  // It covers registries, the Hub and stores, by the final status.
   Family<Counter>& upstream_requests = counters(
       "upstream_requests_total", "Requests to upstream by status code; 0 means no response");
+  // Labels: `protocol`; `code`.
   Family<Counter>& requests =
       counters("requests_total", "Client requests by protocol and status code");
+  // Labels: `outcome`: completed, failed.
   Family<Counter>& downloads =
       counters("downloads_total", "Downloads from peers or upstream that ended, by outcome");
   Counter& fallbacks =
       counters("fallbacks_total", "Requests whose client was told to get the content elsewhere")
           .Add({});
+  // Labels: `protocol`.
+  //
+  // A response without a body counts until its end.
   Family<Histogram>& first_byte =
       histograms("first_byte_seconds", "Time to the first byte of a response");
+  // Labels: `protocol`.
   Family<Histogram>& request_time =
       histograms("request_seconds", "Time to the last byte of a response");
+  // Labels: `result`: hit, miss.
+  //
+  // The buckets range from 200 ns to 10 ms.
   Family<Histogram>& lookups =
       histograms("lookup_seconds", "Time to look up a digest in the content index");
   Histogram& lookup_hits = lookups.Add({{"result", "hit"}}, lookup_buckets);
   Histogram& lookup_misses = lookups.Add({{"result", "miss"}}, lookup_buckets);
   Gauge& swarms = gauges("swarms", "Blobs that this node is downloading or uploading").Add({});
+  // Labels: `resource`, such as request_slots, permits, holds or chunk_buffer_bytes.
+  //
+  // All are 0 about 30 s after the last download; one that stays is a leak.
   Family<Gauge>& held =
       gauges("resources_held", "What downloads, readers and jobs have taken, by resource");
+  // Labels: `outcome`: granted, waited, takeover, bypass.
+  //
+  // `granted` and `waited` are this node's claims. `takeover`: extents that it reassigned as
+  // registrar. `bypass`: fetches outside a claim, for a blocked reader.
   Family<Counter>& claims =
       counters("claims_total", "Claims to fetch a range of a blob from upstream, by outcome");
+  // Labels: `source`: peer, upstream.
+  //
+  // The first request is still open then.
   Family<Counter>& hedges =
       counters("hedges_total", "Second requests for overdue data, by the source that was asked");
+  // Labels: `source`: peer, upstream, disk.
+  //
+  // `disk` counts corrupt cached blobs.
   Family<Counter>& verify_failures =
       counters("chunk_verify_failures_total", "Chunks that failed verification, by source");
   Counter& bans = counters("peer_bans_total",
                            "Peers that this node banned for wrong data or malformed messages")
                       .Add({});
+  // Labels: `store`: waggle, containerd.
+  //
+  // It includes partial blobs.
   Family<Gauge>& cache_bytes = gauges("cache_bytes", "Bytes of content on disk, by store");
+  // Labels: `reason`: quota.
+  //
+  // `quota` includes evictions for free space.
   Family<Counter>& evictions =
       counters("cache_evictions_total", "Blobs evicted from the cache, by reason");
+  // Labels: `result`: ok, or the failure, such as unknown_key, not_authentic, handshake_timeout,
+  // handshake_replayed, duplicate_session or connection_lost.
   Family<Counter>& handshakes =
       counters("handshakes_total", "Handshakes of connections with peers, by result");
+  // Labels: `reason`, such as closed_by_peer, closed_locally, session_moved, key_retired,
+  // queue_full, bad_record or connection_lost.
+  //
+  // `session_moved`: it moved to a new key. `key_retired`: its key was removed before that.
+  // `queue_full`: the peer does not read.
   Family<Counter>& sessions_closed =
       counters("sessions_closed_total", "Connections with peers that ended, by reason");
 };

@@ -14,8 +14,6 @@ from pathlib import Path
 from urllib.parse import unquote
 
 README_BYTES_LIMIT = 7000
-CONFIGURATION_PAGE = "docs/reference/configuration.md"
-METRICS_PAGE = "docs/reference/metrics.md"
 CHART = "deploy/helm/waggle"
 # Pages of containerd and distribution that comments cite, and the file that the linter's self-test invents.
 FOREIGN_PAGES = {"docs/hosts.md", "docs/cri/registry.md", "docs/spec/auth/token.md", "docs/api/batch.md", "docs/planted.md"}
@@ -100,44 +98,10 @@ def source(root, pattern):
     return "\n".join(read(path) for path in paths)
 
 
-def accepted_keys(root):
-    keys = set(re.findall(r'\badd\(\s*"([\w.]+)",', source(root, "src/config/config.cpp")))
-    if not keys:
-        raise MissingInputError("the configuration parser registers no key")
-    return keys
-
-
-def exported_metrics(root):
-    names = re.findall(r'\b(?:gauges|counters|histograms)\(\s*"(\w+)"', source(root, "src/**/metrics.cpp"))
-    if not names:
-        raise MissingInputError("metrics.cpp registers no metric")
-    return {f"waggle_{name}" for name in names}
-
-
 def documented_names(root, page):
     """Returns the code spans in the first column of a page's tables."""
     first_cells = re.findall(r"^\|([^|]*)\|", source(root, page), re.MULTILINE)
     return {name for cell in first_cells for name in re.findall(r"`([^`]+)`", cell)}
-
-
-def check_keys_documented(root):
-    missing = accepted_keys(root) - documented_names(root, CONFIGURATION_PAGE)
-    return [f"{CONFIGURATION_PAGE} lacks {key}" for key in sorted(missing)]
-
-
-def check_keys_exist(root):
-    unknown = documented_names(root, CONFIGURATION_PAGE) - accepted_keys(root)
-    return [f"{CONFIGURATION_PAGE}: waggled does not accept {key}" for key in sorted(unknown)]
-
-
-def check_metrics_documented(root):
-    missing = exported_metrics(root) - documented_names(root, METRICS_PAGE)
-    return [f"{METRICS_PAGE} lacks {name}" for name in sorted(missing)]
-
-
-def check_metrics_exist(root):
-    unknown = documented_names(root, METRICS_PAGE) - exported_metrics(root)
-    return [f"{METRICS_PAGE}: waggled does not export {name}" for name in sorted(unknown)]
 
 
 def chart_values(root):
@@ -174,11 +138,7 @@ def check_speed_chart(root):
 CHECKS = {
     "relative links and their anchors resolve": check_links,
     "every mentioned page exists": check_mentioned_pages,
-    "every configuration key is documented": check_keys_documented,
-    "every documented configuration key is accepted": check_keys_exist,
-    "every metric is documented": check_metrics_documented,
-    "every documented metric is exported": check_metrics_exist,
-    "the chart's README lists exactly the chart's values": check_chart_values,
+    "the chart's README lists exactly the values of its schema": check_chart_values,
     "the README's speed chart is what the recorded results give": check_speed_chart,
     f"the README is under {README_BYTES_LIMIT} bytes": check_readme_size,
 }

@@ -1,217 +1,359 @@
-# Values of the waggle chart. Each works as it stands; docs/guide/kubernetes.md walks through the usual changes.
+# The values of the waggle chart. docs/guide/kubernetes.md walks through the usual changes.
+# A comment that begins with `--` is also the value's description in README.md, which `./dev docs` generates.
 
+# -- Replaces the chart's name in the names of its objects.
 nameOverride: ""
+# -- Replaces the whole name of the objects.
 fullnameOverride: ""
 
 image:
-  repository: localhost/waggle   # where your nodes find the image that `./dev image` made; none is published yet
-  tag: ""                        # "" = the chart's appVersion
-  digest: ""                     # "sha256:..." wins over the tag
+  # -- Where your nodes find the image that `./dev image` made. None is published yet.
+  repository: localhost/waggle
+  # -- Empty: the chart's `appVersion`.
+  tag: ""
+  # -- A digest such as `sha256:...` wins over the tag.
+  digest: ""
+  # -- The pull policy of waggle's own image.
   pullPolicy: IfNotPresent
-imagePullSecrets: []             # [{ name: regcred }], for waggle's own image
+# -- Secrets for waggle's own image, such as `[{ name: regcred }]`.
+imagePullSecrets: []
 
-# The cluster key: who has it is a member.
 key:
-  existingSecret: ""             # a Secret of yours with the files below; "" = made at the first install, kept over upgrades
-  files: [cluster.key]           # names in the Secret; the first seals, all open (two while the key changes)
+  # -- Your Secret with the cluster key. Whoever has that key is a member. Empty: the first install makes one, and upgrades keep it.
+  existingSecret: ""
+  # -- The names in that Secret. A rotation has two, of which the first encrypts.
+  files: [cluster.key]
 
-# true: every caller needs a credential of its own for private images, models and objects (`access: challenge`).
-# false: pods and users that reach a node's loopback share the cache and the nodes' credentials.
+# -- [Separates tenants](docs/guide/kubernetes.md#several-tenants): every caller needs its own credential for private images,
+# models and objects (`access: challenge`). Otherwise, all who reach a node's loopback share the cache and the nodes' credentials.
 multiTenant: false
 
-# Names under which a browser may reach a node, beside addresses, localhost and the node's own name.
+# -- Names under which a browser may reach a node, beside addresses, localhost and the node's own name.
 hostNames: []
 
-# Keys of deploy/waggle.yaml, laid over what the chart sets. For example:
-#   upstream: { registries: { "registry.example:5000": { endpoint: "https://registry.example:5000" } } }
-#   transfer: { max_upload: 100MB }
+# -- [waggled's keys](docs/reference/configuration.md), merged over the chart's, such as `{ transfer: { max_upload: 100MB } }`.
 config: {}
 
-# Registries that containerd asks waggle for, like [mcr.microsoft.com, ghcr.io]; [] = every registry.
+# -- The registries that containerd asks waggle for, such as `[mcr.microsoft.com, ghcr.io]`. Empty: all.
 registries: []
 containerd:
-  configure: true                # write hosts.toml files when a pod starts, take them out again when it ends
-  hostsDir: /etc/containerd/certs.d   # `config_path` of containerd's configuration (k3s: /var/lib/rancher/k3s/agent/etc/containerd/certs.d)
-  configFile: ""                 # containerd's configuration, which is checked; "" = config.toml beside hostsDir
-  # More directories with certificates, mounted read-only and created if missing: the rest of `config_path`.
-  # null = [/etc/docker/certs.d] with the default hostsDir, else none.
+  # -- Write `hosts.toml` files when a pod starts, and take them out again when it ends.
+  configure: true
+  # -- containerd's `config_path`. On k3s it is `/var/lib/rancher/k3s/agent/etc/containerd/certs.d`.
+  hostsDir: /etc/containerd/certs.d
+  # -- containerd's configuration, which is checked. Its directory is mounted read-only. Empty: `containerd/config.toml` beside `hostsDir`.
+  configFile: ""
+  # -- More directories with certificates: the rest of `config_path`. They are mounted read-only, and created if missing.
+  # `null` means `/etc/docker/certs.d` with the default `hostsDir`, and otherwise none.
   otherCertsDirs: null
-  resolveTags: false             # true: waggle resolves tags also where hosts.toml names another mirror (docs/guide/runtimes.md)
-  version: ""                    # containerd's, as "1.7"; "" = judged by its config.toml
-  contentStore: /var/lib/containerd/io.containerd.content.v1.content   # mounted read-only; "" = not mounted
+  # -- Resolve tags also where `hosts.toml` names another mirror.
+  resolveTags: false
+  # -- If true, waggle never resolves tags.
+  # (unset) pullOnly
+  # -- containerd's version, such as `"1.7"`. Empty: inferred from `config.toml`.
+  version: ""
+  # -- containerd's content store, which is mounted read-only. Empty: not mounted.
+  contentStore: /var/lib/containerd/io.containerd.content.v1.content
 
-# Credentials for upstream registries: a Secret of type kubernetes.io/dockerconfigjson.
 registryCredentials:
+  # -- A `kubernetes.io/dockerconfigjson` Secret with credentials for upstream registries.
   existingSecret: ""
 
-# kubelet's credential providers give `preload` and `waggle warm` the node's registry logins. The paths are those of
-# kubelet's --image-credential-provider-config and --image-credential-provider-bin-dir.
-credentialProviders: { config: "", binDir: "" }
+credentialProviders:
+  # -- kubelet's `--image-credential-provider-config`. Its [providers](docs/guide/clouds.md#registry-logins) give `preload`
+  # and `waggle warm` the node's registry logins.
+  config: ""
+  # -- kubelet's `--image-credential-provider-bin-dir`.
+  binDir: ""
 
-# The Hugging Face mirror always listens on 127.0.0.1. With the Service, a pod reaches the mirror of its own node at
-# HF_ENDPOINT=http://waggle-huggingface.waggle, and sends its own token for gated and private repositories.
 huggingface:
   service:
+    # -- A Service that leads each pod to its node's Hugging Face mirror, at `HF_ENDPOINT=http://waggle-huggingface.waggle`.
+    # A pod sends its own token for gated and private repositories. The mirror always listens on 127.0.0.1 too.
     enabled: false
+    # -- The Service's port.
     port: 80
-    allow: []                    # CIDRs of the pods, needed with hostNetwork: [10.244.0.0/16]
-  token:                         # the nodes' token, for `preload`, `waggle warm` and clients on 127.0.0.1
+    # -- The CIDRs of those pods, such as `[10.244.0.0/16]`. Required with `hostNetwork`.
+    allow: []
+  token:
+    # -- A Secret with the nodes' Hub token, for `preload`, `waggle warm` and clients on 127.0.0.1.
     existingSecret: ""
-    key: token                   # with this default, the key HF_TOKEN works too
+    # -- The token's key in that Secret. With the default, `HF_TOKEN` works too.
+    key: token
   tls:
-    existingSecret: ""           # of type kubernetes.io/tls; pods then use https
+    # -- A `kubernetes.io/tls` Secret for the Hugging Face mirror. Pods then use https.
+    existingSecret: ""
 
-# The S3 API always listens on 127.0.0.1. With the Service, a pod reaches that of its own node at
-# http://waggle-objects.waggle, and signs its requests with one of the access keys.
 objects:
   service:
+    # -- A Service that leads each pod to its node's [S3 API](docs/guide/objects.md), at `http://waggle-objects.waggle`.
+    # A pod signs its requests with one of the access keys. The API always listens on 127.0.0.1 too.
     enabled: false
+    # -- The Service's port.
     port: 80
-    ingress: { enabled: false, className: "", host: "", tlsSecret: "", annotations: {} }   # for clients outside the cluster
-  accessKeys:                    # a Secret with ACCESS_KEY:SECRET lines; the Service needs it
+    ingress:
+      # -- An Ingress for that Service, for clients outside the cluster. It requires access keys.
+      enabled: false
+      # -- Its `ingressClassName`.
+      className: ""
+      # -- Its host name.
+      host: ""
+      # -- The Secret with its certificate.
+      tlsSecret: ""
+      # -- Its annotations.
+      annotations: {}
+  accessKeys:
+    # -- A Secret with `ACCESS_KEY:SECRET` lines. Required with the Service.
     existingSecret: ""
+    # -- The key of those lines in the Secret.
     key: access-keys
   tls:
-    existingSecret: ""           # of type kubernetes.io/tls; pods then use https
-  domains: []                    # BUCKET.<domain> names a bucket; needs a wildcard in your DNS
-  replicas: 2                    # copies of each object of a local bucket
-  uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
-  # Backed buckets, by the name that clients use. Of each: provider (s3, gcs or azure), endpoint, bucket, region, revalidate,
-  # staleIfError, addressing, keepUploads, readOnly, instanceRole, anonymous, and existingSecret with a credentials file under `key`
-  # (credentials). For workload identity, see serviceAccount.
-  #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
+    # -- A `kubernetes.io/tls` Secret for the S3 API. Pods then use https.
+    existingSecret: ""
+  # -- Host names for [virtual-hosted requests](docs/guide/objects.md#addressing). Each needs a wildcard in your DNS.
+  domains: []
+  # -- Copies of each object of a local bucket.
+  replicas: 2
+  # -- A multipart upload to a local bucket is aborted after this long without a new part, such as `36h`. Empty: `7d`.
+  uploadExpiry: ""
+  # -- Backed buckets, by the name that clients use, such as
+  # `weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }`.
+  # Each may have `provider`, `endpoint`, `bucket`, `region`, `revalidate`, `staleIfError`, `addressing`, `keepUploads`, `readOnly`,
+  # `instanceRole` and `anonymous`. Its `existingSecret` holds a credentials file under `key`, by default `credentials`.
+  # For workload identity, see `serviceAccount.annotations`.
   buckets: {}
-  # Rights by access key; a key that is not listed opens everything. `write` does not include `read`.
-  #   trainer: { read: ["data"], write: ["scratch/team-a/"] }
+  # -- [Rights](docs/reference/grants.md) by access key, such as `trainer: { read: ["data"], write: ["scratch/team-a/"] }`.
+  # `write` includes `read`. A key that is not listed opens everything.
   grants: {}
 
-# The resource Pin, with which a team keeps a model or an image on the nodes that it selects: docs/guide/pins.md.
 pins:
+  # -- The resource [`Pin`](docs/guide/pins.md), with which a team keeps a model or an image on the nodes that it selects.
+  # It adds a ClusterRole to watch Pins and Nodes.
   enabled: false
-  installCRD: true               # false: an administrator has applied files/pin-crd.yaml
-  labelNodes: true               # allows `spec.labelNodes`, for which each pod may patch its Node
-  quota: ""                      # what the Pins of one namespace may hold on a node: a size, or a share of the cache; "" = 50%
-  startupWait: ""                # how long startupTaint waits for a node's Pins and `preload`, as 10m; "" = not at all
+  # -- Install the resource's definition. Set it to false if an administrator has applied `files/pin-crd.yaml`.
+  installCRD: true
+  # -- Allow a Pin's `spec.labelNodes`, for which each pod may patch its Node.
+  labelNodes: true
+  # -- What the Pins of one namespace may hold on a node: a size, or a share of the cache. Empty: 50%.
+  quota: ""
+  # -- How long `startupTaint` waits for a node's Pins and `preload`, such as `10m`. Empty: not at all.
+  startupWait: ""
 
-# Models or images that each node fetches when its pod starts, and pins while they are listed. For example:
-#   - hf:Qwen/Qwen3-8B
-#   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
+# -- Models or images that each node fetches when its pod starts, and pins while they are listed. An item is a name such as
+# `hf:Qwen/Qwen3-8B`, or has `name`, `include` and `exclude`: `{ name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*"] }`.
 preload: []
 
-# Directories of the node below which `waggle warm --to` and `--mount` may write. User 65532 needs write access to them.
+# -- Directories of the node below which `waggle warm --to` and `--mount` may write. User 65532 needs write access to them.
 warmDirectories: []
 
-# The CSI driver csi.waggle.dev, with which a pod mounts a model by its name. It is a privileged container beside waggled, and
-# needs a cache of type hostPath.
 csi:
+  # -- The CSI driver `csi.waggle.dev`, with which pods [mount models](docs/guide/volumes.md#in-pods) by name.
+  # It is a privileged container beside waggled, and needs `cache.type: hostPath`.
   enabled: false
-  kubeletDir: /var/lib/kubelet   # MicroK8s: /var/snap/microk8s/common/var/lib/kubelet; k0s: /var/lib/k0s/kubelet
+  # -- kubelet's directory. MicroK8s has `/var/snap/microk8s/common/var/lib/kubelet`, and k0s `/var/lib/k0s/kubelet`.
+  kubeletDir: /var/lib/kubelet
 
 cache:
-  type: hostPath                 # hostPath | claim | emptyDir; the last two end with their pod
+  # -- `hostPath`, `claim` or `emptyDir`. The last two end with the pod, and so cannot keep local buckets.
+  type: hostPath
+  # -- The directory on the node.
   hostPath: /var/lib/waggle
-  # Where content lies, if not in hostPath: a directory in each disk's mount point, such as [/mnt/nvme0/waggle, /mnt/nvme1/waggle].
-  # Identity and pins stay in hostPath. To keep content there too, add its subdirectory `data`.
+  # -- A directory for content on each of the node's [disks](docs/guide/kubernetes.md#local-disks), such as
+  # `[/mnt/nvme0/waggle, /mnt/nvme1/waggle]`. Identity and pins stay in `cache.hostPath`. To keep content there too,
+  # add its subdirectory `data`.
   disks: []
-  maxBytes: 20%                  # a size, or a share of the file system; with disks, of their sum
-  minFree: 20%                   # on each disk
-  claim: { size: 100Gi, storageClassName: "", accessModes: [ReadWriteOnce] }
+  # -- The cache's quota: a size, or a share of the file system. With `cache.disks`, it is for their sum.
+  maxBytes: 20%
+  # -- The space to leave free on each disk, in the same forms.
+  minFree: 20%
+  claim:
+    # -- The size of the volume of type `claim`.
+    size: 100Gi
+    # -- Its storage class.
+    storageClassName: ""
+    # -- Its access modes.
+    accessModes: [ReadWriteOnce]
 
-# Nodes with a label get settings of their own: a DaemonSet per role. For example, with `kubectl label node N waggle/role=store`:
-#   store: { cache: { hostPath: /mnt/nvme/waggle, maxBytes: 80%, minFree: 5% } }
-#   cache-only: { cache: { maxBytes: 10GiB } }
-# Of each role: cache, config, resources, nodeSelector, preload, containerd, credentialProviders, image, extraVolumes,
-# extraVolumeMounts. A role's preload is added to the common one; `preload: []` gives the role none.
+# -- A DaemonSet for each role, such as `store: { cache: { hostPath: /mnt/nvme/waggle, maxBytes: 80% } }` for the nodes with the label
+# `waggle/role=store`. A role may have its own `cache`, `config`, `resources`, `nodeSelector`, `preload`, `containerd`,
+# `credentialProviders`, `image`, `extraVolumes` and `extraVolumeMounts`. Its `preload` is added to the common one; `[]` gives it none.
 roles: {}
+# -- The node label that names the role.
 roleLabel: waggle/role
 
-hostNetwork: true                # false: pods on the pod network; the mirror is published to its node alone (hostPort on 127.0.0.1)
-ports: { mirror: 30000, huggingface: 30002, ops: 30004, objects: 30006, cluster: 7947 }
+# -- If false, the pods are on the pod network, and the mirror is a `hostPort` on 127.0.0.1.
+hostNetwork: true
+ports:
+  # -- The registry mirror.
+  mirror: 30000
+  # -- The Hugging Face mirror.
+  huggingface: 30002
+  # -- Health, metrics and the web page.
+  ops: 30004
+  # -- The S3 API.
+  objects: 30006
+  # -- Traffic between nodes, by TCP and UDP.
+  cluster: 7947
 
+# -- As in a pod. The default tolerates every taint.
 tolerations: [{ operator: Exists }]
+# -- As in a pod.
 nodeSelector: { kubernetes.io/os: linux }
-affinity: {}                     # Fargate and virtual-kubelet nodes are always excluded
-startupTaint: ""                 # the key of a taint that each pod removes from its Node once it is ready; allows patching Nodes
+# -- As in a pod. Fargate and virtual-kubelet nodes are always excluded.
+affinity: {}
+# -- The key of a [taint](docs/guide/kubernetes.md#new-nodes) that each pod removes from its Node once it is ready.
+# It allows the pods to patch Nodes.
+startupTaint: ""
+# -- As in a pod.
 priorityClassName: system-node-critical
-priorityQuota: true              # a ResourceQuota for a system- class, without which GKE creates no pod
+# -- A ResourceQuota for a `system-` class, without which GKE creates no pod.
+priorityQuota: true
 resources:
+  # -- The requests of waggled's container.
   requests: { cpu: 100m, memory: 256Mi }
-  limits: { memory: 1Gi }        # includes the page cache: add a model's size, and its first load needs no disk
-updateStrategy: { maxUnavailable: 10% }
-terminationGracePeriodSeconds: 300   # running downloads may use it; an idle pod ends at once
-# While a node's pod is not ready, the Services lead its clients to other nodes, and `allow` also admits the nodes' addresses.
-# false: to their own node only. null = true from Kubernetes 1.34.
+  # -- Its limits. The memory includes the page cache: add a model's size, and its first load needs no disk.
+  limits: { memory: 1Gi }
+  # -- Its resource claims.
+  # (unset) claims
+updateStrategy:
+  # -- How many pods are replaced at a time.
+  maxUnavailable: 10%
+# -- How long running downloads may delay the end of a pod. An idle pod ends at once.
+terminationGracePeriodSeconds: 300
+# -- While a node's pod is not ready, the Services [lead its clients to other nodes](docs/guide/kubernetes.md#rollouts), and `allow`
+# also admits the nodes' addresses. If false, they lead to a client's own node only. `null` means true from Kubernetes 1.34.
 preferSameNode: null
-# The CSI driver and containerd's set-up stay until waggled has exited. null = true from Kubernetes 1.29; every kubelet needs that too.
+# -- The CSI driver and containerd's set-up stay until waggled has exited. `null` means true from Kubernetes 1.29;
+# every kubelet needs that version too.
 nativeSidecars: null
+# -- Added to the pods' annotations.
 podAnnotations: {}
+# -- Added to the pods' labels.
 podLabels: {}
-podSecurityContext: {}           # laid over the chart's; where SELinux enforces: { seLinuxOptions: { type: spc_t } }
-extraEnv: []                     # as [{ name: HTTPS_PROXY, value: "http://proxy:3128" }]
+# -- Merged over the chart's. Where SELinux enforces, set `{ seLinuxOptions: { type: spc_t } }`.
+podSecurityContext: {}
+# -- Further variables, such as `[{ name: HTTPS_PROXY, value: "http://proxy:3128" }]`.
+extraEnv: []
+# -- Added to the pods' volumes.
 extraVolumes: []
-extraVolumeMounts: []            # of the container waggled
+# -- Added to the mounts of waggled's container.
+extraVolumeMounts: []
 
-# For web identity on EKS: annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" }
-serviceAccount: { create: true, name: "", annotations: {} }
+serviceAccount:
+  # -- Create the pods' account.
+  create: true
+  # -- The account's name.
+  name: ""
+  # -- Its annotations. For web identity on EKS: `{ eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" }`.
+  annotations: {}
 rbac:
-  create: true                   # Events and EndpointSlices of this namespace
-  readNodes: true                # also a ClusterRole to get Nodes, for zoneLabel
-  securityContextConstraints: "" # OpenShift: the SCC that the pods may use
-zoneLabel: topology.kubernetes.io/zone   # the Node's label that gives node.zone unless config sets it; "" = none
-events: true                     # P2PConnected and others on the pods
+  # -- A Role for Events and EndpointSlices in the namespace.
+  create: true
+  # -- Also a ClusterRole to `get` Nodes, unless `zoneLabel` is empty.
+  readNodes: true
+  # -- The OpenShift SCC that the pods may use.
+  securityContextConstraints: ""
+# -- The Node's label that gives its [zone](docs/guide/kubernetes.md#zones), unless `config` sets `node.zone`. Empty: none.
+zoneLabel: topology.kubernetes.io/zone
+# -- Report `P2PConnected` and other events on the pods.
+events: true
 
 mirror:
-  tls: { existingSecret: "" }    # a kubernetes.io/tls Secret; callers off loopback must then use https. Needs hostNetwork
+  tls:
+    # -- A `kubernetes.io/tls` Secret for the registry mirror. Callers off loopback must then use https, and so must an Ingress
+    # towards its backend. It needs `hostNetwork` if the nodes' runtimes use the mirror.
+    existingSecret: ""
 
-# The mirror for clients that are not on the nodes themselves. Each answer then needs the registry's leave for that very
-# client (mirror.access: challenge).
 clientService:
+  # -- A Service that offers the registry mirror to clients that are not nodes. The registry must then authorize each of them
+  # (`mirror.access: challenge`).
   enabled: false
-  type: ClusterIP                # ClusterIP: a pod reaches the waggled of its own node | NodePort | LoadBalancer
+  # -- `ClusterIP`, with which a pod reaches the waggled of its own node, `NodePort` or `LoadBalancer`.
+  type: ClusterIP
+  # -- The Service's port.
   port: 80
-  allow: []                      # CIDRs of those clients, needed: [10.244.0.0/16]
+  # -- The CIDRs of those clients, such as `[10.244.0.0/16]`. Required.
+  allow: []
+  # -- As in a Service.
   loadBalancerSourceRanges: []
+  # -- The Service's annotations.
   annotations: {}
-  ingress: { enabled: false, className: "", host: "", tlsSecret: "", annotations: {} }
+  ingress:
+    # -- An Ingress for that Service.
+    enabled: false
+    # -- Its `ingressClassName`.
+    className: ""
+    # -- Its host name.
+    host: ""
+    # -- The Secret with its certificate.
+    tlsSecret: ""
+    # -- Its annotations.
+    annotations: {}
 
-networkPolicy:                   # only with hostNetwork: false, where policies hold
+networkPolicy:
+  # -- A NetworkPolicy for the pods. It needs `hostNetwork: false`.
   enabled: false
-  clients: []                    # peers as in a NetworkPolicy that may use the mirror, beside the nodes themselves
-  monitoring: []                 # and that may read metrics; [] = everybody
+  # -- The peers, as in a NetworkPolicy, that may use the mirrors beside the nodes themselves.
+  clients: []
+  # -- The peers that may read metrics. Empty: all.
+  monitoring: []
 
 metrics:
-  aksAutoDiscovery: false        # for Azure Monitor's managed Prometheus
+  # -- Let Azure Monitor's managed Prometheus scrape the pods.
+  aksAutoDiscovery: false
 monitoring:
-  enabled: false                 # a PodMonitor for the Prometheus operator
-  interval: 30s
-  labels: {}                     # for the PodMonitor and the PrometheusRule, such as { release: prometheus }
-  alerts:
-    enabled: false               # a PrometheusRule with files/prometheus-alerts.yaml
-  dashboard:
-    enabled: false               # a ConfigMap with files/grafana-dashboard.json, for Grafana's dashboard sidecar
-    namespace: ""                # where the sidecar looks; "" = the release's namespace
-    labels: { grafana_dashboard: "1" }
-    annotations: {}              # such as { grafana_folder: Infrastructure }
-
-# Artifact streaming: let overlaybd on the nodes read through waggle. Its services are restarted, once now and once when
-# this is switched off, which running streams notice.
-overlaybd:
+  # -- A PodMonitor for the Prometheus operator.
   enabled: false
+  # -- The time between scrapes.
+  interval: 30s
+  # -- Labels of the PodMonitor and the PrometheusRule, such as `{ release: prometheus }`.
+  labels: {}
+  alerts:
+    # -- A PrometheusRule with the [alerts](docs/reference/alerts.md).
+    enabled: false
+  dashboard:
+    # -- A ConfigMap with the [dashboard](docs/guide/monitoring.md#dashboard), for Grafana's sidecar.
+    enabled: false
+    # -- The namespace in which the sidecar looks. Empty: the release's.
+    namespace: ""
+    # -- The labels of that ConfigMap.
+    labels: { grafana_dashboard: "1" }
+    # -- Its annotations, such as `{ grafana_folder: Infrastructure }`.
+    annotations: {}
+
+overlaybd:
+  # -- Let overlaybd on the nodes read through waggle. Its services are restarted when you turn this on or off,
+  # which running streams notice.
+  enabled: false
+  # -- The directory of overlaybd's configuration.
   configDir: /etc/overlaybd
-  nodeSelector: { kubernetes.io/os: linux }   # nodes that have it
-  restart: true                  # needs the right to enter the node's namespaces (privileged); false: restart them yourself
+  # -- The nodes that have overlaybd.
+  nodeSelector: { kubernetes.io/os: linux }
+  # -- Restart its services from a privileged container. If false, restart them yourself.
+  restart: true
+  # -- The services to restart.
   services: [overlaybd-tcmu, overlaybd-snapshotter]
 
-# Instead of waggled each node runs what removes its cache and its entries in containerd's configuration: the step before
-# `helm uninstall` for those who want no trace of it left.
+# -- Instead of running waggled, delete each node's cache and mirror entries. Use it before `helm uninstall` to leave nothing behind.
+# A node that may hold objects of local buckets keeps its data directory, unless it was
+# [drained](docs/guide/operations.md#removing-a-node).
 cleanUp: false
-# With cleanUp, a node that may hold objects of local buckets keeps its data directory, unless it was drained or this is true.
+# -- With `cleanUp`, delete those directories too, and with them the local buckets.
 cleanUpObjects: false
 
-# Reads an image from its registry and through waggle, on some nodes at once, and prints both speeds.
 bench:
+  # -- Read an image from its registry and through waggle, on some nodes at once, and print both speeds.
   enabled: false
-  image: ""                      # docker.io/library/nginx:latest
-  verb: pull                     # pull | random | scan
+  # -- The image, such as `docker.io/library/nginx:latest`.
+  image: ""
+  # -- `pull`, `random` or `scan`.
+  verb: pull
+  # -- How many nodes read at once.
   nodes: 3
-  args: []                       # of `waggle bench`, as [--endpoint=http://registry.example:5000]
+  # -- More arguments of `waggle bench`, such as `[--endpoint=http://registry.example:5000]`.
+  args: []
+
+# -- For a parent chart. This chart does not use it.
+# (unset) global
+# -- For a parent chart's `condition`. This chart does not use it.
+# (unset) enabled
