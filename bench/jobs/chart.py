@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the README's chart from recorded lines of `./dev bench jobs`. docs/internals/benchmarks.md has the command."""
+"""Draws the README's chart from recorded lines of `./dev bench jobs`. bench/README.md has the command."""
 
 import argparse
 import dataclasses

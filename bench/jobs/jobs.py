@@ -1,6 +1,6 @@
 """Jobs on shaped links: through waggle, directly, and as a plain TCP chain. Needs root.
 
-Each row prints a JSON line for each build, and its main figures on stderr. docs/internals/benchmarks.md defines the figures."""
+Each row prints a JSON line for each build, and its main figures on stderr. bench/README.md defines the figures."""
 
 import argparse
 import concurrent.futures

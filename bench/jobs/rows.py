@@ -1,4 +1,4 @@
-"""The table of jobs and their goals. docs/internals/benchmarks.md defines the figures that the goals name."""
+"""The table of jobs and their goals. bench/README.md defines the figures that the goals name."""
 
 from dataclasses import dataclass, field, replace
 from typing import Any

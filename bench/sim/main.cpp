@@ -1,4 +1,4 @@
-// sim_gossip: the gossip rows of docs/internals/benchmarks.md, from the real cores in virtual time.
+// sim_gossip: the gossip rows of bench/README.md, from the real cores in virtual time.
 //   ./dev bench sim          N = 100
 //   ./dev soak bench-sim     N = 100, 1,000 and 5,000
 #include "sim/gossip_rows.hpp"

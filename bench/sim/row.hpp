@@ -1,5 +1,5 @@
 // One line of JSON per measured figure: what, with which parameters, how much, and the goal beside
-// it. docs/internals/benchmarks.md says what the rows mean.
+// it. bench/README.md says what the rows mean.
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -22,7 +22,7 @@ constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
 /// Of each node. Half of them hash, and the others move and store the bytes.
 constexpr std::size_t processors = 32;
-/// Calibrated with `./dev bench core-thread shards` (docs/internals/benchmarks.md).
+/// Calibrated with `./dev bench core-thread shards` (bench/README.md).
 constexpr double input_microseconds = 6.5;
 // The rows' goals.
 constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
