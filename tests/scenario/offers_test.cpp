@@ -221,6 +221,21 @@ TEST_SUITE("scenario/offers") {
     CHECK(check_ends(plan).nodes.front().sent_bytes <= 3 * job_bytes);
   }
 
+  TEST_CASE(
+      "an origin that is far slower than the links sends one copy, to clients and prefetches") {
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+      auto plan = offers_job({});
+      plan.seed = seed;
+      plan.origin_rate = link_rate / 100;
+      for (std::uint64_t i = 0; i < 3 + seed % 3; ++i)
+        plan.nodes.emplace_back(whole_reader(0, i * (seed / 2) * 150ms)).is_prefetch =
+            seed % 4 != 0;
+      INFO("seed " << seed);
+      const sim::JobResult result = check_job(plan, 1.05);
+      CHECK(result.origin_bytes <= job_bytes + job_bytes / 20);
+    }
+  }
+
   TEST_CASE("late prefetches complete the chunks that fill their memory") {
     auto plan = large_job();
     plan.nodes.front() = {.rate = plan.healthy_rate, .is_holder = true};

@@ -28,7 +28,7 @@ PieceReceiver::PieceReceiver(const BlobState& blob, const ReaderSet& readers,
                              ArrivingChunks& arriving, TransferProgress& progress,
                              MidstateList& list, ChunkVerifier& verifier, Demand& demand,
                              NeedAnnouncer& announcer, PieceBlame& blame, PiecePublisher& publisher,
-                             TakeWindow& window, OutputQueue& out)
+                             const LinkKeeper& link, TakeWindow& window, OutputQueue& out)
     : blob_(blob),
       readers_(readers),
       candidates_(candidates),
@@ -41,6 +41,7 @@ PieceReceiver::PieceReceiver(const BlobState& blob, const ReaderSet& readers,
       announcer_(announcer),
       blame_(blame),
       publisher_(publisher),
+      link_(link),
       window_(window),
       out_(out) {}
 
@@ -79,13 +80,14 @@ OfferedPiece PieceReceiver::choose(const OfferMessage& offer, const CellSet& cel
 }
 
 // Short of memory, a prefetch completes the chunks that it has begun, and then takes one at a time.
-CellSet PieceReceiver::with_place(const CellSet& cells) const {
-  const bool is_fetching = !demand_.fetching().empty();
-  if (!is_fetching && arriving_.has_ample_room()) return cells;
+CellSet PieceReceiver::with_place(TimePoint now, const CellSet& cells) const {
+  // The origin's bytes share the link, and other nodes wait for them. But a slow origin leaves
+  // room.
+  const bool gives_way = !demand_.fetching().empty() && link_.is_link_full(now);
+  if (!gives_way && arriving_.has_ample_room()) return cells;
   CellSet places =
       CellSet({0, awaited_end(demand_.need(), announcer_.piece_cells())}) | demand_.overdue();
-  // The origin's bytes share the link, and other nodes wait for them.
-  if (is_fetching) return readers_.is_awaited() ? cells & places : CellSet();
+  if (gives_way) return cells & (readers_.is_awaited() ? places : demand_.overdue());
   const std::vector<ChunkIndex> begun = arriving_.chunks();
   if (!readers_.is_awaited() && !begun.empty()) places = {};
   for (const ChunkIndex chunk : begun) places.add(cells_of(blob_.layout(), chunk));
@@ -127,7 +129,7 @@ void PieceReceiver::on_offer(TimePoint now, SessionId session, const NodeId& nod
   const CellSet verified_only = announcer_.verified_only(node);
   if (!peer->all) cells = cells - (verified_only - message.verified);
   if (cells.empty()) return out_.send(session, std::move(answer));
-  cells = with_place(cells);
+  cells = with_place(now, cells);
   answer.is_full = cells.empty();
   if (answer.is_full) return out_.send(session, std::move(answer));
   const std::uint32_t frame_cells = frame_cells_max(out_.sessions().find(session)->is_wide);

@@ -2,6 +2,7 @@
 // it has taken into their chunks. Design: docs/internals/scheduler.md.
 #pragma once
 
+#include "transfer/links/link_keeper.hpp"
 #include "transfer/offers/need_announcer.hpp"
 #include "transfer/offers/piece_publisher.hpp"
 #include "transfer/offers/take_window.hpp"
@@ -19,7 +20,7 @@ class PieceReceiver {
                 const PeerSet& peers, ArrivingChunks& arriving, TransferProgress& progress,
                 MidstateList& list, ChunkVerifier& verifier, Demand& demand,
                 NeedAnnouncer& announcer, PieceBlame& blame, PiecePublisher& publisher,
-                TakeWindow& window, OutputQueue& out);
+                const LinkKeeper& link, TakeWindow& window, OutputQueue& out);
 
   void on_offer(TimePoint now, SessionId session, const NodeId& node, const OfferMessage& message);
   /// See Exchange::block_received.
@@ -60,7 +61,7 @@ class PieceReceiver {
   [[nodiscard]] OfferedPiece choose(const OfferMessage& offer, const CellSet& cells,
                                     std::uint32_t piece_cells);
   /// Those of the cells for which there is memory and bandwidth to spare.
-  [[nodiscard]] CellSet with_place(const CellSet& cells) const;
+  [[nodiscard]] CellSet with_place(TimePoint now, const CellSet& cells) const;
   [[nodiscard]] bool make_room(TimePoint now, OfferedPiece offered, bool is_far);
   /// Returns false if the chunk has no buffer and gets none.
   [[nodiscard]] bool begin(TimePoint now, ChunkIndex chunk);
@@ -80,6 +81,7 @@ class PieceReceiver {
   NeedAnnouncer& announcer_;
   PieceBlame& blame_;
   PiecePublisher& publisher_;
+  const LinkKeeper& link_;
   TakeWindow& window_;
   OutputQueue& out_;
 

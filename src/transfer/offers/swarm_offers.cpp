@@ -37,7 +37,8 @@ SwarmOffers::SwarmOffers(ExchangeContext& context, StateLayer& state, ProofLayer
       announcer_(blob_, state.readers, state.candidates, peers_, peer_cells_, demand_, imports_,
                  blame_, proof.blame, list_, out_),
       receiver_(blob_, state.readers, state.candidates, peers_, arriving_, state.progress, list_,
-                verifier_, demand_, announcer_, blame_, publisher_, context.takes, out_),
+                verifier_, demand_, announcer_, blame_, publisher_, context.link, context.takes,
+                out_),
       cast_(context.node, blob_, state.readers, state.candidates, peer_cells_, demand_, publisher_,
             group_, out_) {}
 
