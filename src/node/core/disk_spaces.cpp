@@ -57,6 +57,13 @@ void DiskSpaces::measured(DiskId disk, std::uint64_t free_bytes, std::uint64_t e
   own.space_bytes = has_evicted ? std::max(space, previous) : space;
 }
 
+bool DiskSpaces::has_substitute(std::uint64_t bytes) const {
+  return std::ranges::any_of(listed_, [this](DiskId disk) { return is_suspect(disk); }) &&
+         std::ranges::any_of(listed_, [&](DiskId disk) {
+           return !is_suspect(disk) && takes_blobs(disk) && room_bytes(disk) >= bytes;
+         });
+}
+
 void DiskSpaces::taken(std::uint64_t bytes) {
   for (const DiskId disk : listed_)
     disks_[disk].space_bytes = rest_of(disks_[disk].space_bytes, bytes / listed_.size());

@@ -31,6 +31,8 @@ class DiskSpaces {
   [[nodiscard]] bool is_suspect(cache::DiskId disk) const {
     return count() > 1 && disks_.at(disk).doubts > 0;
   }
+  /// True if a disk is suspect, and another has room for so many bytes.
+  [[nodiscard]] bool has_substitute(std::uint64_t bytes) const;
   /// Reports the file system's free space, as measured just now.
   /// @param evictions  a count that grows with each eviction
   void measured(cache::DiskId disk, std::uint64_t free_bytes, std::uint64_t evictions);

@@ -18,6 +18,10 @@
 namespace waggle::node {
 namespace {
 
+/// Clients get a blob before its commit, so blobs that wait for the disk can fill a small cache.
+/// The next download waits this long for them, which is less than a reader's patience.
+constexpr Duration room_wait_max = std::chrono::seconds(2);
+
 /// The first byte of every control frame names who reads the rest.
 enum class Channel : std::uint8_t {
   exchange = 1,
@@ -102,6 +106,7 @@ void Distributor::handle_timeout(TimePoint now) {
   gossip_.handle_timeout(now);
   exchange_.handle_timeout(now);
   expire_bulk();
+  if (!waiting_downloads_.empty() && waiting_downloads_.front().deadline <= now) retry_downloads();
   settle(now);
 }
 
@@ -391,11 +396,12 @@ bool Distributor::route_exchange() {
             // An earlier release, or a reader of ranges, may have left a journal.
             if (inventory_.catalog().find_partial(item.key.digest, item.key.origin) != nullptr)
               item.is_temporary = false;
-            if (inventory_.begin_download(now_, item)) return commands_.push_back(std::move(item));
-            exchange_.blob_opened(now_, item.swarm, std::nullopt);
+            begin_download({now_ + room_wait_max, std::move(item)});
           } else if constexpr (std::is_same_v<T, transfer::CloseBlob>) {
+            cancel_download(item.swarm);
             inventory_.close_blob(now_, item);
             commands_.push_back(item);
+            retry_downloads();
           } else if constexpr (std::is_same_v<T, transfer::ChunkReady>) {
             inventory_.chunk_ready(now_, item);
             commands_.push_back(item);
@@ -405,6 +411,7 @@ bool Distributor::route_exchange() {
           } else if constexpr (std::is_same_v<T, transfer::SwarmCommitted>) {
             inventory_.committed(now_, item);
             commands_.push_back(item);
+            retry_downloads();
           } else {
             commands_.push_back(std::move(item));
           }
@@ -412,6 +419,25 @@ bool Distributor::route_exchange() {
         *output);
   }
   return routed;
+}
+
+void Distributor::begin_download(WaitingDownload download) {
+  transfer::CreateBlob& create = download.create;
+  if (inventory_.begin_download(now_, create)) return commands_.push_back(std::move(create));
+  if (now_ < download.deadline && inventory_.may_fit_after_commits(create))
+    return waiting_downloads_.push_back(std::move(download));
+  exchange_.blob_opened(now_, create.swarm, std::nullopt);
+}
+
+void Distributor::retry_downloads() {
+  for (WaitingDownload& download : std::exchange(waiting_downloads_, {}))
+    begin_download(std::move(download));
+}
+
+void Distributor::cancel_download(SwarmId swarm) {
+  const auto is_own = [swarm](const WaitingDownload& each) { return each.create.swarm == swarm; };
+  if (std::erase_if(waiting_downloads_, is_own) > 0)
+    exchange_.blob_opened(now_, swarm, std::nullopt);
 }
 
 void Distributor::send_claim(const NodeId& to, ByteView message) {
@@ -503,7 +529,8 @@ void Distributor::expire_bulk() {
 std::optional<Command> Distributor::poll_command() { return take_front(commands_); }
 
 std::optional<TimePoint> Distributor::poll_timeout() const {
-  return earliest(gossip_.poll_timeout(), exchange_.poll_timeout());
+  const auto next = earliest(gossip_.poll_timeout(), exchange_.poll_timeout());
+  return waiting_downloads_.empty() ? next : earliest(next, waiting_downloads_.front().deadline);
 }
 
 std::vector<NodeId> Distributor::holders_of(const Digest& digest) {

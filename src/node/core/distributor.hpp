@@ -232,6 +232,11 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
     Bytes frame;
   };
 
+  struct WaitingDownload {
+    TimePoint deadline;
+    transfer::CreateBlob create;
+  };
+
   // transfer::ClusterView
   std::span<const NodeId> registrar_candidates() const override;
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
@@ -254,6 +259,11 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
 
   bool route_gossip();  ///< true when it moved anything
   bool route_exchange();
+  /// Opens the download's file, refuses it, or lets it wait for room.
+  void begin_download(WaitingDownload download);
+  void retry_downloads();
+  /// The swarm has closed a file that it may still be waiting for.
+  void cancel_download(SwarmId swarm);
   void send_claim(const NodeId& to, ByteView message);
   void flush_claims();
   void ensure_session(const NodeId& node);
@@ -271,6 +281,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   transfer::Exchange exchange_;
   Inventory inventory_;
   std::deque<Command> commands_;
+  std::vector<WaitingDownload> waiting_downloads_;  ///< oldest first; at most one of each swarm
   ClaimBundles bundles_;
   std::deque<gossip::AppMessage> app_messages_;
   bool have_members_changed_ = false;

@@ -154,6 +154,21 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   return true;
 }
 
+bool Inventory::may_fit_after_commits(const transfer::CreateBlob& create) const {
+  // A segment passes through memory instead, which costs the origin nothing.
+  if (expected_kind(create.key.digest) != cache::CopyKind::ordinary) return false;
+  std::uint64_t arriving = 0;
+  bool has_commit = false;
+  for (const auto& [swarm, partial] : partials_) {
+    const bool is_complete =
+        catalog_.find_partial(partial.key.digest, partial.key.origin)->held.all();
+    has_commit = has_commit || is_complete;
+    if (!is_complete) arriving += space_of(partial.size);
+  }
+  return has_commit && space_of(create.size) <= blob_room_bytes() &&
+         arriving + space_of(create.size) <= room_bytes();
+}
+
 std::optional<cache::DiskId> Inventory::disk_of(SwarmId swarm) const {
   const auto partial = partials_.find(swarm);
   if (partial == partials_.end()) return std::nullopt;

@@ -122,6 +122,8 @@ class Inventory {
   // Events of swarms.
   /// Evicts and reserves what the download needs. False if it does not fit.
   [[nodiscard]] bool begin_download(TimePoint now, const transfer::CreateBlob& create);
+  /// True if the download may fit once the blobs that wait for the disk can be evicted.
+  [[nodiscard]] bool may_fit_after_commits(const transfer::CreateBlob& create) const;
   /// Where begin_download() has put it; nullopt if the swarm has no file.
   [[nodiscard]] std::optional<cache::DiskId> disk_of(SwarmId swarm) const;
   void failed(const transfer::SwarmFailed& failure);
@@ -189,6 +191,11 @@ class Inventory {
   [[nodiscard]] Tally::Share add_uncommitted(std::uint64_t bytes,
                                              cache::DiskId disk = cache::home_disk) {
     return disks_.add_uncommitted(disk, bytes);
+  }
+  void write_failed(cache::DiskId disk) { disks_.suspect(disk); }
+  /// True if a disk has just failed a write, and another one could take a blob of this size.
+  [[nodiscard]] bool has_other_disk(std::uint64_t size) const {
+    return space_of(size) <= quota_room_bytes() && disks_.has_substitute(space_of(size));
   }
   [[nodiscard]] Tally::Share add_writer(cache::DiskId disk) { return disks_.add_writer(disk); }
   [[nodiscard]] std::uint64_t uncommitted_bytes() const { return disks_.uncommitted_bytes(); }

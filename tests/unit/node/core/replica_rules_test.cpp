@@ -34,6 +34,33 @@ struct ReplicaNode : testing::LoneNode {
 };
 
 TEST_SUITE("node/replica_rules") {
+  TEST_CASE(
+      "a download waits for the blobs that fill the cache until their commit, but not for long") {
+    for (const bool commits : {true, false}) {
+      ReplicaNode node;
+      constexpr std::uint64_t size = 60'000'000;
+      const transfer::CreateBlob first{SwarmId{999}, {node.digest, "origin"}, size};
+      REQUIRE(node.inventory.begin_download({}, first));
+      for (std::uint32_t chunk = 0; chunk < BlobLayout(size).chunk_count(); ++chunk)
+        node.inventory.chunk_ready({}, {first.swarm, ChunkIndex{chunk}});
+      const auto take_outcome = [&node] {
+        std::string outcome = "waits";
+        while (const auto command = node.distributor.poll_command()) {
+          if (std::holds_alternative<transfer::CreateBlob>(*command)) outcome = "begins";
+          if (std::holds_alternative<transfer::SwarmFailed>(*command)) outcome = "fails";
+        }
+        return outcome;
+      };
+      REQUIRE(node.distributor.open({}, {testing::digest_named("second"), "origin"}, size));
+      node.distributor.handle_timeout(TimePoint{} + 1s);
+      CHECK(take_outcome() == "waits");
+      if (commits)
+        node.inventory.committed({}, {.swarm = first.swarm, .digest = node.digest, .size = size});
+      node.distributor.handle_timeout(TimePoint{} + 2s);
+      CHECK(take_outcome() == (commits ? "begins" : "fails"));
+    }
+  }
+
   TEST_CASE("on a full disk a write evicts its own size once, however often the disk is measured") {
     for (const bool measures : {false, true}) {
       ReplicaNode node;
