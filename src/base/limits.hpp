@@ -1,4 +1,4 @@
-// Most maxima, named, with the answer when it is reached; docs/reference/limits.md lists those
+// Most maxima, named, with the answer when it is reached; docs/reference/maxima.md lists those
 // that operators meet.
 #pragma once
 

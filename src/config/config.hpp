@@ -62,8 +62,8 @@ struct TlsListener {
   [[nodiscard]] bool uses_tls() const { return !bind.empty() && !tls_cert.empty(); }
 };
 
-/// Defaults are the member initialisers. Each key's meaning: deploy/waggle.yaml and
-/// docs/reference/configuration.md.
+/// Defaults are the member initialisers. Each key is described in config.cpp, from which
+/// docs/reference/configuration.md is generated.
 struct Config {
   struct Node {
     std::string name;

@@ -1,5 +1,5 @@
 // Scalars of the configuration as people write them: sizes, rates, durations, counts, booleans.
-// docs/reference/configuration.md lists the forms.
+// docs/reference/configuration-syntax.md lists the forms.
 #pragma once
 
 #include "base/text.hpp"

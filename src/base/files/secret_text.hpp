@@ -1,5 +1,5 @@
 // Files with secrets as people write them: with comments, with quotes, or as shell variables.
-// docs/reference/configuration.md lists the forms. No message quotes the file.
+// docs/reference/credentials.md lists the forms. No message quotes the file.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-// What `waggle publish` does with a symbolic link. A core. The rules: docs/reference/cli.md.
+// What `waggle publish` does with a symbolic link. A core. The rules:
+// docs/reference/command-details.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What one access key of `objects.grants` may do. The rules: docs/reference/configuration.md.
+// What one access key of `objects.grants` may do. The rules: docs/reference/grants.md.
 #pragma once
 
 #include "objects/s3/s3_request.hpp"

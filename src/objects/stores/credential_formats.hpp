@@ -74,7 +74,7 @@ struct CredentialPlan {
   std::string warning;  ///< about a variable that has no effect
 };
 
-/// The first source that is set; docs/reference/configuration.md has the order.
+/// The first source that is set; docs/reference/credentials.md has the order.
 /// @param environment  the AWS_* variables
 [[nodiscard]] CredentialPlan plan_credentials(
     const std::string& credentials_file, bool uses_instance_role, const std::string& region,

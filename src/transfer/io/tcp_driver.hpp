@@ -111,7 +111,7 @@ struct TcpCallbacks {
 /// connections.
 ///
 /// Floods: of incoming connections that have shown no key the oldest makes room for a newcomer, so
-/// strangers cost a bounded number of descriptors and lock nobody out (docs/reference/limits.md).
+/// strangers cost a bounded number of descriptors and lock nobody out (docs/reference/maxima.md).
 class TcpDriver {
  public:
   /// `identity` and `random` must outlive the driver. Throws boost::system::system_error when the
