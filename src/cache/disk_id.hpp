@@ -12,5 +12,7 @@ using DiskId = std::uint8_t;
 inline constexpr DiskId home_disk = 0;
 /// Of cache.disks. As many may have been removed from it.
 inline constexpr std::size_t listed_disks_max = 64;
+/// With the data directory, and those that were listed earlier.
+inline constexpr std::size_t disks_max = 2 * listed_disks_max + 1;
 
 }  // namespace waggle::cache

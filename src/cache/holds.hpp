@@ -25,6 +25,7 @@ enum class Hold : std::uint8_t {
 class Holds {
  public:
   void set_pinned(const Digest& digest, bool is_pinned);
+  [[nodiscard]] const std::set<Digest>& pinned() const { return pinned_; }
   void hold(const Digest& digest, Hold kind);
   /// @param delete_at  when the blob goes, if this was its last hold as a replica  @pre held
   void release(const Digest& digest, Hold kind, TimePoint delete_at);

@@ -11,6 +11,7 @@
 #include <sys/mount.h>
 #include <sys/sysmacros.h>
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
 #include <sstream>
@@ -30,7 +31,7 @@ std::string source_prefix_of(const std::string& tree) {
 
 std::string TreeLayers::file_of(const std::string& tree) { return folder_above(tree) / "layers"; }
 
-std::string TreeLayers::filler_of(const std::string& tree) { return folder_above(tree) / "empty"; }
+std::string TreeLayers::top_of(const std::string& tree) { return folder_above(tree) / "empty"; }
 
 std::optional<TreeLayers> TreeLayers::read(const std::string& tree) {
   const auto text = read_file(file_of(tree), limits::MiB, PipeTimeouts{});
@@ -53,19 +54,26 @@ std::string TreeLayers::encode() const {
 
 int TreeLayers::mount_on(const std::string& tree, unsigned long flags) const {
   // The files of the upper layers hide the tree's links to them.
-  std::vector<std::string> paths = roots;
+  std::vector<std::string> paths{top_of(tree)};
+  paths.append_range(roots);
   paths.push_back(tree);
-  if (roots.empty()) paths.push_back(filler_of(tree));
   std::vector<Descriptor> opened;
+  // A disk may have gone just now. The overlay is then outdated from the start, and is replaced.
+  std::uint64_t shown = generation;
   std::string options = "xino=auto,lowerdir=";
   for (const std::string& path : paths) {
-    opened.emplace_back(::open(path.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    if (!opened.back().is_open()) return errno;
+    Descriptor layer(::open(path.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    if (!layer.is_open()) {
+      if (!std::ranges::contains(roots, path) || (errno != ENOENT && errno != EIO)) return errno;
+      shown = 0;
+      continue;
+    }
+    opened.push_back(std::move(layer));
     options += (opened.size() > 1 ? ":" : "") + descriptor_path(opened.back().get());
   }
   if (selinux_label_of(tree) == container_label)
     options += ",context=" + std::string(container_label);
-  const std::string source = source_prefix_of(tree) + std::to_string(generation);
+  const std::string source = source_prefix_of(tree) + std::to_string(shown);
   return ::mount(source.c_str(), tree.c_str(), "overlay", flags, options.c_str()) == 0 ? 0 : errno;
 }
 

@@ -19,8 +19,9 @@ struct TreeLayers {
   std::vector<std::string> roots;
 
   [[nodiscard]] static std::string file_of(const std::string& tree);
-  /// An empty directory, because an overlay needs two layers.
-  [[nodiscard]] static std::string filler_of(const std::string& tree);
+  /// An empty layer in the data directory. It gives the overlay's root its rights, which can then
+  /// be changed while another disk cannot be written.
+  [[nodiscard]] static std::string top_of(const std::string& tree);
   /// nullopt if all files lie in the tree itself.
   [[nodiscard]] static std::optional<TreeLayers> read(const std::string& tree);
   [[nodiscard]] std::string encode() const;

@@ -65,8 +65,14 @@ void add_cache_disk_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
   facts.disks_total_bytes = deps.store.total_bytes();
   for (const auto& [id, volume] : deps.mounts.all()) {
     if (deps.mounts.is_outdated(id)) facts.outdated_mounts.push_back(volume.record.directory);
+    if (!volume.lost.empty() && !volume.record.is_for_copy())
+      facts.damaged_mounts.push_back(volume.record.directory);
   }
   if (inventory.disks().count() == 1) return;
+  for (const Digest& blob : inventory.holds().pinned()) {
+    if (deps.core.is_ready() && !inventory.size_here(blob) && blob != sha256_of({}))
+      ++facts.lost_pinned_blobs;
+  }
   std::map<std::string, std::uint64_t> replicas;  // by path
   for (const auto& [key, copy] : inventory.catalog().copies()) {
     if (!key.origin && !inventory.disks().is_listed(copy.disk) &&

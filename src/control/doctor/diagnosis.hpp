@@ -136,6 +136,8 @@ struct DoctorFacts {
     std::uint64_t free_bytes = 0;
   } unused_file_system;
   std::vector<std::string> outdated_mounts;  ///< their directories
+  std::vector<std::string> damaged_mounts;   ///< likewise
+  std::uint64_t lost_pinned_blobs = 0;       ///< counted with several disks
 
   /// Of local buckets; as ObjectsInfo.
   struct Objects {

@@ -36,6 +36,8 @@ Finding judge_unlisted(const DoctorFacts::Disk& disk) {
 Finding judge_listed(const DiskInfo& info, const DoctorFacts& facts) {
   const std::string state =
       info.path + " is " + info.state + (info.problem.empty() ? "" : ": " + info.problem);
+  if (info.state == "missing" && info.problem.contains("belongs to"))
+    return {Level::fail, "disks", state, "check that the right disk is mounted there"};
   if (info.state == "missing") {
     return {Level::fail, "disks", state,
             "mount its disk, with a directory that uid " + std::to_string(facts.user_id) +
@@ -44,7 +46,8 @@ Finding judge_listed(const DiskInfo& info, const DoctorFacts& facts) {
   }
   if (info.state == "full")
     return {Level::warn, "disks", state + "; it takes no new content",
-            "free space there, or lower cache.min_free"};
+            info.problem.empty() ? "free space there, or lower cache.min_free"
+                                 : "delete other files there"};
   if (info.state != "healthy")
     return {Level::fail, "disks", state,
             "check the disk with `dmesg`; waggled uses it again as soon as it works"};
@@ -75,6 +78,19 @@ void check_disks(const DoctorFacts& facts, Findings& out) {
                    is_large
                        ? "add a directory on that file system to cache.disks, and restart waggled"
                        : ""});
+  }
+  if (facts.lost_pinned_blobs > 0) {
+    out.push_back({Level::warn, "lost_files",
+                   "the pins lack " + counted(facts.lost_pinned_blobs, "blob") +
+                       ", which waggled tries to fetch again",
+                   "if this stays, the log says why; `waggle ls` shows which pins, and `waggle "
+                   "warm --pin` repairs one with your credentials"});
+  }
+  for (const std::string& directory : facts.damaged_mounts) {
+    out.push_back({Level::warn, "lost_files",
+                   directory + " has lost or damaged files, which waggled tries to fetch again",
+                   "if this stays, the log says why; its `waggle mount` command repairs it with "
+                   "your credentials"});
   }
   for (const std::string& directory : facts.outdated_mounts) {
     out.push_back(

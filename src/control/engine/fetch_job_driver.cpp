@@ -9,6 +9,8 @@
 #include "control/snapshots/room_problem.hpp"
 #include "naming/version_digits.hpp"
 #include "node/core/core_loop_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/log_limiter.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -71,6 +73,10 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     for (const SnapshotPtr& lost : early_releases_.end(!outcome))
       core_.progress().warn(lost->pin.name + "@" + key_digits_of(lost->version) +
                             " was given up to make room");
+    if (outcome && request_.options.is_repair)
+      logger(LogModule::cache)
+          .warn("cannot fetch the lost files of {} again: {}", loggable(request_.repaired),
+                loggable(outcome->problem));
     core_.end(deps_.core.now());
     for (const auto& source : sources_) source->ended();
     if (request_.done) request_.done(outcome ? nullptr : result_);
@@ -98,6 +104,8 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       sources_.push_back(std::move(source));
       JobVersion version;
       JobOutcome outcome = co_await fetch_files(&version, &builder);
+      if (request_.options.is_repair && !outcome && request_.options.pin)
+        outcome = co_await renew(&version, &builder);
       if (request_.options.is_repair) co_return outcome;
       if (!outcome) outcome = co_await current().describe(&version);
       if (!outcome) outcome = blobs_.stopped();
@@ -119,6 +127,15 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     JobOutcome outcome = co_await builder.finish();
     if (!outcome) co_await current().finished();
     co_return outcome;
+  }
+
+  /// Stores a pin's metadata again, which may come out with other digests than the lost one.
+  JobStep renew(JobVersion* version, SnapshotBuilder* builder) {
+    JobOutcome outcome = co_await current().describe(version);
+    if (!outcome) outcome = blobs_.stopped();
+    if (outcome) co_return outcome;
+    core_.begin_finishing();
+    co_return co_await builder->renew(std::move(*version));
   }
 
   [[nodiscard]] JobSource& current() const { return *sources_.back(); }

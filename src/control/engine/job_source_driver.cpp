@@ -44,6 +44,13 @@ JobStep FileFetch::read(content::BlobRef blob) {
 JobStep FileFetch::read_blob(content::BlobRef blob) {
   hold(blob.digest);
   if (is_needless()) co_return std::nullopt;
+  // The admission counts all disks together, but each file must fit on one.
+  const Inventory& inventory = job_.deps.core.inventory();
+  if (job_.core.keeps_blobs() && blob.size && inventory.disks().count() > 1 &&
+      job_.deps.storage_of(blob.digest) == BlobStorage::absent &&
+      !inventory.catalog().is_being_downloaded(blob.digest) &&
+      inventory.space_of(*blob.size) > inventory.blob_room_bytes())
+    co_return job_.blobs.not_kept(*blob.size);
   // A chunked response cannot use sendfile.
   if (job_.options.is_get) blob.policy.delivery = content::Delivery::memory;
   JobBlobs::OpenBlob opened;

@@ -113,7 +113,7 @@ JobStep SnapshotBuilder::record() {
         deps_.pins.table().is_fixed(old->pin, old->files.front().digest))
       made.is_pin_fixed = true;
     // The snapshot has the time of its pin, which an earlier `unpin --all` does not end.
-    if (options_.pin) {
+    if (pins_anew()) {
       auto renewed = std::make_shared<Snapshot>(*made.snapshot);
       renewed->created_ms = UnpinRecords(deps_.names.records()).time_for_pin(unix_now_ms());
       made.snapshot = std::move(renewed);
@@ -121,10 +121,11 @@ JobStep SnapshotBuilder::record() {
     std::set<std::string> owners;
     if (old && old != made.snapshot) {
       std::vector<Digest> blobs = old->blobs();
-      std::erase_if(blobs, [this](const Digest& blob) { return !deps_.is_here(blob); });
+      if (!options_.is_repair)
+        std::erase_if(blobs, [this](const Digest& blob) { return !deps_.is_here(blob); });
       owners = deps_.pins.table().holders_of(old->pin, blobs);
     }
-    if (options_.pin) owners.insert(options_.order.owner);
+    if (pins_anew()) owners.insert(options_.order.owner);
     if (!owners.empty()) to_pin_.emplace_back(&made, std::move(owners));
     deps_.snapshots.add(made.snapshot);
     const bool is_saved = co_await deps_.snapshots.is_saved(id);
@@ -177,7 +178,7 @@ JobStep SnapshotBuilder::pin() {
   }
   mirror::CallbackGate<void> gate(deps_.executor);
   deps_.pins.save(gate.callback());
-  if (options_.pin) {
+  if (pins_anew()) {
     // Any member can serve the pin once it knows this node's blobs and names.
     deps_.core.distributor().sync_log(deps_.core.now());
     deps_.core.pump();
@@ -189,6 +190,21 @@ JobStep SnapshotBuilder::pin() {
   }
   const auto saved = co_await gate.wait(content::no_deadline);
   co_return trouble_if(saved ? "" : "cannot write the pins to disk: " + saved.error().message());
+}
+
+JobStep SnapshotBuilder::renew(JobVersion version) {
+  const SnapshotPtr old = deps_.snapshots.find(version.snapshot->id());
+  if (!old || old->version != version.snapshot->version || old->scope != version.snapshot->scope ||
+      old->files != version.snapshot->files || old->blobs() == version.snapshot->blobs())
+    co_return std::nullopt;
+  auto renewed = std::make_shared<Snapshot>(*version.snapshot);
+  renewed->created_ms = old->created_ms;
+  version.snapshot = std::move(renewed);
+  version.replaced = nullptr;
+  add(std::move(version));
+  JobOutcome outcome = co_await record();
+  if (!outcome && !to_pin_.empty()) outcome = co_await pin();
+  co_return outcome;
 }
 
 JobStep SnapshotBuilder::finish() {

@@ -28,8 +28,12 @@ class SnapshotBuilder {
   /// A trouble that may be retried at once means that damaged blobs have left the cache. @pre add()
   /// was called
   [[nodiscard]] JobStep finish();
+  /// Instead of add() and finish(), for a repair: the version takes the place and the pins of the
+  /// same version, if that has other metadata.
+  [[nodiscard]] JobStep renew(JobVersion version);
 
  private:
+  [[nodiscard]] bool pins_anew() const { return options_.pin && !options_.is_repair; }
   [[nodiscard]] std::vector<SnapshotPtr> shown() const;
   /// True if the job mounts the snapshot where it is not shown yet.
   [[nodiscard]] bool needs_tree(const Snapshot& snapshot) const;

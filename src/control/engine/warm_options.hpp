@@ -6,6 +6,9 @@
 #include "control/snapshots/warm_directory.hpp"
 #include "trees/file_filter.hpp"
 
+#include <algorithm>
+#include <string_view>
+
 namespace waggle::node {
 
 /// What the job of a declared pin has besides its command: see docs/internals/pins.md.
@@ -25,8 +28,9 @@ struct WarmOptions {
   /// credentials give access.
   std::optional<std::string> caller{};
   JobId job = 0;
-  bool is_get = false;     ///< the files go to the caller
-  bool is_repair = false;  ///< it fetches the files of a mount that exists, and records nothing
+  bool is_get = false;  ///< the files go to the caller
+  /// It fetches again what a pin or a mount has lost, and makes no new pin or mount.
+  bool is_repair = false;
   bool is_offline = false;
   /// An operator has given the command to this node alone, so no recent answer of the origin will
   /// do.
@@ -44,6 +48,21 @@ struct WarmOptions {
   /// See Snapshot::selection.
   [[nodiscard]] std::string selection() const {
     return globs(" --include ", " --exclude ").erase(0, 1);
+  }
+  /// The reverse of selection().
+  [[nodiscard]] static mirror::FileFilter filter_of(const std::string& selection) {
+    constexpr std::string_view include = " --include ", exclude = " --exclude ";
+    mirror::FileFilter filter;
+    const std::string text = selection.empty() ? "" : " " + selection;
+    for (std::size_t at = 0; at < text.size();) {
+      const std::size_t begin = at + include.size();
+      const std::size_t end = std::min(text.find(include, begin), text.find(exclude, begin));
+      auto& globs =
+          text.compare(at, include.size(), include) == 0 ? filter.include : filter.exclude;
+      if (begin <= text.size()) globs.push_back(text.substr(begin, end - begin));
+      at = end;
+    }
+    return filter;
   }
   /// One line for each glob, for hashes that tell selections apart.
   [[nodiscard]] std::string filter_text() const { return globs("\n+", "\n-"); }

@@ -77,6 +77,8 @@ std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t siz
   if (inventory.space_of(size) > inventory.blob_room_bytes())
     return start + "a file must fit on one of cache.disks, and the most room on one is " +
            format_bytes(inventory.blob_room_bytes());
+  if (inventory.has_other_disk(size))
+    return start + "its disk has failed; run the command again, which takes another";
   if (!config.mirror.share_unproven)
     return start + "objects are cached only if mirror.share_unproven is true";
   return start + "the cache could not store it; `waggle doctor` and waggled's log name the cause";
@@ -429,7 +431,10 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   auto options = warm_options(command, caller, refusal);
   if (!options) return {nullptr, refusal};
   options->is_repair = request.options.is_repair;
-  if (options->is_repair) options->mount.emplace();
+  if (options->is_repair) {
+    options->mount = request.options.mount;
+    options->pin = request.options.pin;
+  }
   options->order = request.options.order;
   // One node asks the origin for all.
   if (options->order.only_resolves || !options->order.version.empty())
@@ -447,21 +452,35 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
   });
 }
 
-void ContentJobs::start_repair(const std::string& name, std::vector<std::string> paths) {
+void ContentJobs::start_repair(const Snapshot& snapshot, std::vector<std::string> paths) {
   constexpr std::size_t paths_max = 256;
   paths.resize(std::min(paths.size(), paths_max));
   for (std::string& path : paths) std::ranges::replace(path, '[', '?');  // they become globs
-  ops::NodeCommand command{Verb::warm, name};
+  const bool is_whole = paths.empty();
+  ops::NodeCommand command{Verb::warm, is_whole
+                                           ? snapshot.pin.name
+                                           : exact_name_of(snapshot.pin.name, snapshot.version)};
   const CommandSubject subject = subject_of(command);
   const auto* objects = std::get_if<mirror::ObjectReference>(&subject);
-  if (objects == nullptr || !objects->is_url()) command.include = std::move(paths);
+  if (is_whole) {
+    const mirror::FileFilter filter = WarmOptions::filter_of(snapshot.selection);
+    command.include = filter.include;
+    command.exclude = filter.exclude;
+  } else if (objects == nullptr || !objects->is_url()) {
+    command.include = std::move(paths);
+  }
   const auto is_running = [&](const auto& job) {
     return job.second.is_open() && job.second.command == command;
   };
   if (std::holds_alternative<std::string>(subject) || std::ranges::any_of(table_.all(), is_running))
     return;
   FetchRequest request;
+  request.repaired = snapshot.pin.name;
   request.options.is_repair = true;
+  request.options.pin = is_whole;
+  if (!snapshot.files.empty()) request.options.mount.emplace();
+  // A new object below a prefix changes its version, but not the objects that were lost.
+  if (is_whole && objects == nullptr) request.options.order.version = snapshot.version;
   static_cast<void>(start_fetch(command, {}, std::move(request)));
 }
 

@@ -112,8 +112,8 @@ class ContentJobs {
       const std::function<std::shared_ptr<CacheJob>(JobId, std::shared_ptr<JobProgress>)>& make);
   [[nodiscard]] JobStart start_fetch(const ops::NodeCommand& command, const Caller& caller,
                                      FetchRequest request);
-  /// See MountRepairs::on_refetch().
-  void start_repair(const std::string& name, std::vector<std::string> paths);
+  /// See Refetch.
+  void start_repair(const Snapshot& snapshot, std::vector<std::string> paths);
   [[nodiscard]] JobStart start_removal(const ops::NodeCommand& command, const Caller& caller);
   [[nodiscard]] JobStart start_unpinning(const ops::NodeCommand& command, bool is_only_here);
   [[nodiscard]] JobSources make_sources(const JobContext& job, const ops::NodeCommand& command,

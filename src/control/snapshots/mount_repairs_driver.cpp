@@ -65,7 +65,7 @@ void MountRepairs::note_lost(const Digest& digest) {
         continue;
       logger(LogModule::cache)
           .error(
-              "{} in {} may have wrong bytes; it is replaced from a peer or the origin, or else "
+              "{} in {} is lost or damaged; it is replaced from a peer or the origin, or else "
               "after `waggle warm {}`",
               loggable(file->path), loggable(volume.record.directory),
               loggable(exact_name_of(snapshot->pin.name, snapshot->version)));
@@ -102,19 +102,23 @@ asio::awaitable<std::set<Digest>> MountRepairs::check_copies(Digest manifest) {
   co_return damaged;
 }
 
-asio::awaitable<void> MountRepairs::repair(std::string id, bool checks_layers) {
+asio::awaitable<void> MountRepairs::fetch_lost(std::string id) {
   if (!table_.all().contains(id)) co_return;
-  std::set<Digest> back;
   const std::set<Digest> lost = table_.all().at(id).lost;
   for (const Digest& digest : lost) {
-    if (core_.inventory().catalog().find_blob(digest) != nullptr) {
-      back.insert(digest);
-    } else {
+    if (core_.inventory().catalog().find_blob(digest) == nullptr)
       co_await fetch_from_holders(&core_, &content_.store(), digest);
-    }
   }
   refetch(id);
-  if ((back.empty() && !checks_layers) || !table_.all().contains(id)) co_return;
+}
+
+asio::awaitable<void> MountRepairs::replace_files(std::string id, bool checks_layers) {
+  if (!table_.all().contains(id)) co_return;
+  std::set<Digest> back = table_.all().at(id).lost;
+  std::erase_if(back, [this](const Digest& digest) {
+    return core_.inventory().catalog().find_blob(digest) == nullptr;
+  });
+  if (back.empty() && !checks_layers) co_return;
   const std::function<VolumeTree::Outcome()> job =
       [tree = folders_.open_tree(id, table_.all().at(id)), back,
        kind = table_.all().at(id).record.kind] { return tree.repair(back, kind == "overlay"); };
@@ -134,16 +138,16 @@ asio::awaitable<void> MountRepairs::repair(std::string id, bool checks_layers) {
 void MountRepairs::refetch(const std::string& id) {
   if (!table_.all().contains(id) || !refetch_) return;
   const Volume& volume = table_.all().at(id);
-  std::map<std::string, std::vector<std::string>> paths;
+  std::map<SnapshotPtr, std::vector<std::string>> paths;
   for (const SnapshotPtr& snapshot : volume.snapshots) {
     for (const SnapshotEntry& file : snapshot->files) {
       if (volume.lost.contains(file.digest) && !content_.store().is_available(file.digest) &&
           !Publication::of(*snapshot))
-        paths[exact_name_of(snapshot->pin.name, snapshot->version)].push_back(file.path);
+        paths[snapshot].push_back(file.path);
     }
   }
   if (paths.empty() || !table_.take_refetch(core_.now(), id)) return;
-  for (auto& [name, files] : paths) refetch_(name, std::move(files));
+  for (auto& [snapshot, files] : paths) refetch_(*snapshot, std::move(files));
 }
 
 asio::awaitable<void> MountRepairs::repair_all() {
@@ -153,7 +157,10 @@ asio::awaitable<void> MountRepairs::repair_all() {
     if ((checks_layers || !volume.lost.empty()) && !volume.record.kind.empty())
       damaged.push_back(id);
   }
-  for (const std::string& id : damaged) co_await repair(id, checks_layers);
+  for (const std::string& id : damaged) {
+    co_await fetch_lost(id);
+    co_await replace_files(id, checks_layers);
+  }
 }
 
 }  // namespace waggle::node

@@ -33,6 +33,8 @@ class MountRepairs {
   /// The next repair also looks for layers that are gone, as after two disks were swapped.
   void disks_changed() { have_disks_changed_ = true; }
   boost::asio::awaitable<void> repair_all();
+  /// Replaces the volume's lost files whose blobs are back in the cache.
+  boost::asio::awaitable<void> replace_files(std::string id, bool checks_layers = false);
 
  private:
   using Pool = VolumeFolders::Pool;
@@ -41,7 +43,7 @@ class MountRepairs {
   bool mark_lost(const std::string& id, const Digest& digest);
   void note_lost(const Digest& digest);
 
-  boost::asio::awaitable<void> repair(std::string id, bool checks_layers);
+  boost::asio::awaitable<void> fetch_lost(std::string id);
   void refetch(const std::string& id);
 
   CoreLoop& core_;

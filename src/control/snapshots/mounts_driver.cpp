@@ -93,9 +93,12 @@ Sightings look_at_all(const std::map<std::string, Watched>& places, DirectoryCal
 }
 
 /// The files' times give the order of eviction after a restart.
-void touch_blobs(cache::StoreDriver& store, const std::vector<SnapshotPtr>& snapshots) {
+void touch_blobs(const cache::DiskSet& disks, cache::DiskId disk,
+                 const std::vector<SnapshotPtr>& snapshots) {
   for (const SnapshotPtr& snapshot : snapshots) {
-    for (const Digest& blob : snapshot->blobs()) static_cast<void>(store.touch(blob));
+    for (const Digest& blob : snapshot->blobs()) {
+      if (disks.of(blob).disk() == disk) static_cast<void>(disks.at(disk).touch(blob));
+    }
   }
 }
 
@@ -106,7 +109,7 @@ void remove_layers(PayloadDriver& payload, const std::vector<SnapshotPtr>& snaps
     if (disks.access(disk) != cache::DiskSet::Access::write) continue;
     post_task(payload.ordered_workers(disk), [&disks, disk, snapshots] {
       VolumeFolders::remove_ended_layers(disks, disk);
-      touch_blobs(disks.at(disk), snapshots);
+      touch_blobs(disks, disk, snapshots);
     });
   }
 }
@@ -240,6 +243,9 @@ asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> s
     created = co_await build(snapshots, request);
   } else {
     const std::string id = created.id;
+    // A repair after this command would outdate the overlay that it is about to mount.
+    co_await repairs_.replace_files(id);
+    if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile", true};
     created = co_await fill(id, false, request.is_for_pod);
   }
   if (request.replaces) table_.expect_to_replace(created.id);
@@ -444,7 +450,7 @@ asio::awaitable<void> Mounts::release(std::string id, bool is_blind) {
   std::function<bool()> delete_files = [snapshots, ended, &payload = content_.payload(),
                                         directory = folders_.directory() + "/"] {
     for (const std::string& folder : ended) TreeLayer::remove(directory + folder);
-    touch_blobs(payload.disks().home(), snapshots);
+    touch_blobs(payload.disks(), cache::home_disk, snapshots);
     remove_layers(payload, snapshots);
     return true;
   };

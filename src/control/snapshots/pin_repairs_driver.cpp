@@ -51,13 +51,12 @@ void PinRepairs::refetch() {
     for (const SnapshotEntry& file : snapshot->files) {
       if (is_lost(file)) paths.push_back(file.path);
     }
-    const bool lacks_parts = std::ranges::any_of(snapshot->parts, is_lost);
-    if (!refetch_ || Publication::of(*snapshot) || (paths.empty() && !lacks_parts)) continue;
-    // Any job for a name fetches its documents too, so it need not name the files that were left
-    // out.
-    if (paths.empty() && !snapshot->selection.empty() && !snapshot->files.empty())
-      paths.push_back(snapshot->files.front().path);
-    refetch_(exact_name_of(snapshot->pin.name, snapshot->version), std::move(paths));
+    if (!refetch_ || Publication::of(*snapshot)) continue;
+    if (std::ranges::any_of(snapshot->parts, is_lost)) {
+      refetch_(*snapshot, {});
+    } else if (!paths.empty()) {
+      refetch_(*snapshot, std::move(paths));
+    }
   }
 }
 

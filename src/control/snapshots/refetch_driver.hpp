@@ -17,8 +17,9 @@ namespace waggle::node {
 
 class CoreLoop;
 
-/// Starts a job that fetches files from their origin. No paths: all that the name has.
-using Refetch = std::function<void(const std::string& name, std::vector<std::string> paths)>;
+/// Starts a job that fetches these files of a snapshot from their origin. Without paths, it repeats
+/// the job that has pinned the snapshot, which also brings back its other parts.
+using Refetch = std::function<void(const Snapshot& snapshot, std::vector<std::string> paths)>;
 
 /// The name of this very version, if the protocol has one: a branch or a tag may have moved.
 [[nodiscard]] std::string exact_name_of(const std::string& shown, const std::string& version);

@@ -128,6 +128,11 @@ void Snapshots::upkeep(const std::set<std::string>& mounted) {
     const State state = state_of(*snapshot);
     if (!state.is_complete) incomplete_.insert(id);
     if (state.is_pinned || mounted.contains(id)) continue;
+    // A pin that has lost all its blobs with a disk is repaired by its snapshot.
+    const auto is_held = [&](const Digest& blob) { return pins_.holds(snapshot->pin, blob); };
+    if (!state.has_all_blobs && inventory_.disks().count() > 1 &&
+        std::ranges::all_of(snapshot->blobs(), is_held))
+      continue;
     const bool is_outdated = newest_by_name.at(snapshot->pin.name)->version != snapshot->version;
     if (snapshots_.size() > snapshots_max ||
         (!state.is_complete && (is_outdated || !state.has_any_blob)))

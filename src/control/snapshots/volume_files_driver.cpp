@@ -95,9 +95,10 @@ int VolumeFiles::verify(const VolumeFile& file, const std::string& path) const {
 }
 
 int VolumeFiles::link_blob(const VolumeFile& file, const std::string& path) const {
-  static std::mutex first_link;
+  // One for each disk, because a frozen disk keeps its mutex.
+  static std::array<std::mutex, cache::disks_max> first_link;
   const std::string blob = disks_->path_of(file.blob);
-  const std::lock_guard lock(first_link);
+  const std::lock_guard lock(first_link.at(disks_->of(file.blob).disk()));
   struct stat status {};
   if (::stat(blob.c_str(), &status) != 0) return errno;
   const mode_t mode = mode_of(file, status.st_nlink > 1 ? status.st_mode : tree_file_mode);

@@ -39,7 +39,10 @@ bool VolumeFolders::set_folder_mode(const std::string& id, mode_t mode) const {
     struct stat status {};
     if (disks_.access(disk) == cache::DiskSet::Access::write &&
         ::stat(folder.c_str(), &status) == 0 && (status.st_mode & ACCESSPERMS) != mode)
-      ::chmod(folder.c_str(), mode);
+      static_cast<void>(write_on(disks_, disk, [folder, mode] {
+        ::chmod(folder.c_str(), mode);
+        return TreeLayer::Outcome();
+      }));
   }
   return ::chmod(folder_of(id).c_str(), mode) == 0;
 }

@@ -5,6 +5,7 @@
 #include "base/io/detached_thread_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
+#include "base/io/user_ids_driver.hpp"
 #include "control/snapshots/publication.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "trees/tree_layers_driver.hpp"
@@ -49,6 +50,22 @@ std::optional<mirror::TreeManifest> read_stored_manifest(const cache::DiskSet& d
   const auto text = read_file(disks.path_of(digest), mirror::TreeManifest::bytes_max);
   if (!text || sha256_of(as_bytes(*text)) != digest) return std::nullopt;
   return mirror::TreeManifest::decode(*text);
+}
+
+TreeLayer::Outcome write_on(const cache::DiskSet& disks, DiskId disk,
+                            std::function<TreeLayer::Outcome()> work) {
+  const auto done = std::make_shared<std::promise<TreeLayer::Outcome>>();
+  auto outcome = done->get_future();
+  try {
+    run_detached([work = std::move(work), done] { done->set_value(work()); });
+  } catch (const std::system_error&) {
+    return {"waggled cannot start a thread; raise its limit of tasks"};
+  }
+  while (outcome.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+    if (disks.access(disk) != cache::DiskSet::Access::write)
+      return {"the disk of " + disks.at(disk).data_dir() + " has stopped"};
+  }
+  return outcome.get();
 }
 
 VolumeLayout VolumeTree::read_layout() const {
@@ -105,7 +122,7 @@ DiskId VolumeTree::spare_disk(const Disks& avoided) const {
 VolumeTree::Parts VolumeTree::split(VolumeLayout layout, const Foreign& foreign,
                                     const std::set<Digest>& renewed, const Disks& avoided) const {
   Parts parts;
-  VolumeLayout& home = parts.layouts[home_disk] = std::move(layout);
+  VolumeLayout& home = parts[home_disk] = std::move(layout);
   if (!TreeLayers::read(root()) && (disks_->count() == 1 || ::access(root().c_str(), F_OK) == 0))
     return parts;
   const DiskId spare = spare_disk(avoided);
@@ -123,15 +140,15 @@ VolumeTree::Parts VolumeTree::split(VolumeLayout layout, const Foreign& foreign,
     if (!disk)
       disk = source && is_writable(*source) && !avoided.contains(*source) ? *source : spare;
     if (*disk != home_disk) home.links[file.path] = root_on(*disk, id_) + "/" + file.path;
-    parts.layouts[*disk].add_parents(file.path);
-    parts.layouts[*disk].files.push_back(std::move(file));
+    parts[*disk].add_parents(file.path);
+    parts[*disk].files.push_back(std::move(file));
   }
   return parts;
 }
 
 bool VolumeTree::hides_files(const Parts& parts, DiskId disk) const {
   const std::string layer = root_on(disk, id_);
-  return std::ranges::any_of(parts.layouts, [&](const auto& part) {
+  return std::ranges::any_of(parts, [&](const auto& part) {
     return part.first != disk &&
            std::ranges::any_of(part.second.files, [&](const VolumeFile& file) {
              return ::access((layer + "/" + file.path).c_str(), F_OK) == 0;
@@ -142,20 +159,10 @@ bool VolumeTree::hides_files(const Parts& parts, DiskId disk) const {
 VolumeTree::Outcome VolumeTree::work_on(DiskId disk, const VolumeLayout& layout,
                                         std::function<Outcome(const TreeLayer&)> work) const {
   if (disk == home_disk) return work(layer_on(disk, layout));
-  const auto done = std::make_shared<std::promise<Outcome>>();
-  auto outcome = done->get_future();
-  try {
-    run_detached([tree = *this, disk, layout, work = std::move(work), done] {
-      if (!layout.files.empty()) tree.make_folder_on(disk);
-      done->set_value(work(tree.layer_on(disk, layout)));
-    });
-  } catch (const std::system_error&) {
-    return {"waggled cannot start a thread; raise its limit of tasks"};
-  }
-  while (outcome.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
-    if (!is_writable(disk)) return {"the disk of " + disks_->at(disk).data_dir() + " has stopped"};
-  }
-  return outcome.get();
+  return write_on(*disks_, disk, [tree = *this, disk, layout, work = std::move(work)] {
+    if (!layout.files.empty()) tree.make_folder_on(disk);
+    return work(tree.layer_on(disk, layout));
+  });
 }
 
 VolumeTree::Outcome VolumeTree::build_anywhere(const VolumeLayout& whole, const Foreign& foreign,
@@ -165,7 +172,7 @@ VolumeTree::Outcome VolumeTree::build_anywhere(const VolumeLayout& whole, const 
   for (Disks avoided;;) {
     const Parts parts = split(whole, foreign, renewed, avoided);
     const std::size_t count = avoided.size();
-    for (const auto& [disk, layout] : parts.layouts) {
+    for (const auto& [disk, layout] : parts) {
       if (!is_writable(disk) && hides_files(parts, disk)) avoided.insert(disk);
     }
     if (avoided.size() > count) continue;
@@ -200,7 +207,7 @@ VolumeTree::Outcome VolumeTree::build(const Parts& parts, Disks& failed, const F
   const auto earlier = TreeLayers::read(root());
   TreeLayers layers{earlier ? earlier->generation + 1 : 1, {}};
   // The tree itself comes last, so that its links lead to files.
-  for (const auto& [disk, layout] : parts.layouts | std::views::reverse) {
+  for (const auto& [disk, layout] : parts | std::views::reverse) {
     if (disk != home_disk) layers.roots.push_back(root_on(disk, id_));
     if (!is_writable(disk)) continue;
     const mode_t mode = mode_at(root_on(disk, id_));
@@ -220,17 +227,17 @@ VolumeTree::Outcome VolumeTree::build(const Parts& parts, Disks& failed, const F
   }
   for (DiskId disk = 1; disk < disks_->count(); ++disk) {
     const std::string unused = root_on(disk, id_);
-    if (parts.layouts.contains(disk) || !is_writable(disk) || ::access(unused.c_str(), F_OK) != 0)
-      continue;
+    if (parts.contains(disk) || !is_writable(disk) || ::access(unused.c_str(), F_OK) != 0) continue;
     static_cast<void>(work_on(disk, {}, [unused](const TreeLayer& /*layer*/) {
       TreeLayer::remove(unused);
       return Outcome();
     }));
   }
-  if (earlier ? !has_changed && !all.has_added && earlier->roots == layers.roots
-              : layers.roots.empty())
-    return all;
-  ::mkdir(TreeLayers::filler_of(root()).c_str(), 0555);
+  if (!earlier && layers.roots.empty()) return all;
+  if (!set_top_readers() && all.problem.empty())
+    all.problem =
+        "cannot set the rights of the files; a private mount needs POSIX ACLs in node.data_dir";
+  if (earlier && !has_changed && !all.has_added && earlier->roots == layers.roots) return all;
   const auto written = write_file_atomically(TreeLayers::file_of(root()), layers.encode(), 0644);
   if (!written && all.problem.empty())
     all.problem = "cannot write " + TreeLayers::file_of(root()) + ": " + written.error().message();
@@ -240,7 +247,7 @@ VolumeTree::Outcome VolumeTree::build(const Parts& parts, Disks& failed, const F
 std::set<Digest> VolumeTree::damaged_copies(
     std::map<DiskId, std::set<std::uint64_t>>& sound_inodes) const {
   std::set<Digest> blobs;
-  for (const auto& [disk, layout] : split(read_layout(), {}, {}).layouts)
+  for (const auto& [disk, layout] : split(read_layout(), {}, {}))
     blobs.merge(layer_on(disk, layout).damaged_copies(sound_inodes[disk]));
   return blobs;
 }
@@ -257,7 +264,7 @@ VolumeTree::Outcome VolumeTree::repair(const std::set<Digest>& blobs, bool is_ov
   const Parts present = split(whole, {}, {});
   // A file that is repaired in place is right in every mount at once.
   std::set<Digest> renewed;
-  for (const auto& [disk, layout] : present.layouts) {
+  for (const auto& [disk, layout] : present) {
     if (is_writable(disk)) {
       const Outcome rewritten =
           work_on(disk, layout, [blobs](const TreeLayer& layer) { return layer.rewrite(blobs); });
@@ -278,9 +285,21 @@ std::string VolumeTree::label_for_containers() const {
   if (selinux_label_of(disks_->home().data_dir()).empty()) return {};
   std::string problem;
   for (DiskId disk = 0; disk < disks_->count() && problem.empty(); ++disk) {
-    if (is_writable(disk)) problem = layer_on(disk, VolumeLayout()).label_for_containers();
+    if (!is_writable(disk)) continue;
+    problem = work_on(disk, {}, [](const TreeLayer& layer) {
+                return Outcome{layer.label_for_containers()};
+              }).problem;
   }
   return problem;
+}
+
+// An overlay keeps the mode that its root had when it was mounted, but reads the ACL each time.
+bool VolumeTree::set_top_readers() const {
+  const std::string top = TreeLayers::top_of(root());
+  ::mkdir(top.c_str(), S_IRWXU);
+  if (reader_ && admit_only(top, *reader_)) return ::chmod(top.c_str(), 0550) == 0;
+  const VolumeLayout none;
+  return TreeLayer(top, none, files_, reader_).set_readers();
 }
 
 bool VolumeTree::set_readers() const {
@@ -289,14 +308,18 @@ bool VolumeTree::set_readers() const {
   bool is_set = layer_on(home_disk, none).set_readers();
   auto layers = TreeLayers::read(root());
   if (!layers) return is_set;
+  is_set = set_top_readers() && is_set;
   for (DiskId disk = 1; disk < disks_->count(); ++disk) {
     if (!std::ranges::contains(layers->roots, root_on(disk, id_))) continue;
+    const auto close = [](const TreeLayer& layer) {
+      return Outcome{layer.set_readers() ? "" : "failed"};
+    };
     const bool is_done =
-        is_writable(disk) ? layer_on(disk, none).set_readers() : mode_at(root()) == before;
+        is_writable(disk) ? work_on(disk, none, close).problem.empty() : mode_at(root()) == before;
     is_set = is_set && is_done;
   }
   if (mode_at(root()) == before) return is_set;
-  ++layers->generation;  // an overlay keeps the mode that its root had
+  ++layers->generation;  // an overlay that was mounted private stays closed
   return write_file_atomically(TreeLayers::file_of(root()), layers->encode(), 0644) && is_set;
 }
 

@@ -21,6 +21,11 @@ namespace waggle::node {
 /// The directory of the volumes' folders on that disk.
 [[nodiscard]] std::string volumes_directory_of(const cache::DiskSet& disks, cache::DiskId disk);
 
+/// Runs `work`, which writes to that disk, and stops waiting for it when the disk stops taking
+/// writes. `work` must therefore own what it uses.
+[[nodiscard]] TreeLayer::Outcome write_on(const cache::DiskSet& disks, cache::DiskId disk,
+                                          std::function<TreeLayer::Outcome()> work);
+
 class VolumeTree {
  public:
   using Outcome = TreeLayer::Outcome;
@@ -61,9 +66,7 @@ class VolumeTree {
 
  private:
   /// What belongs on each disk.
-  struct Parts {
-    std::map<cache::DiskId, VolumeLayout> layouts;
-  };
+  using Parts = std::map<cache::DiskId, VolumeLayout>;
   using Foreign = std::map<Digest, cache::BlobHandle>;
   using Disks = std::set<cache::DiskId>;
 
@@ -100,6 +103,8 @@ class VolumeTree {
   [[nodiscard]] Outcome build(const Parts& parts, Disks& failed, const Foreign& foreign,
                               const std::string& sibling, const std::set<Digest>& renewed,
                               bool has_changed) const;
+  /// Gives the overlay's top layer the rights of the tree. False if that fails.
+  [[nodiscard]] bool set_top_readers() const;
   /// Makes the volume's folder on another disk, no more open than the one in the data directory.
   void make_folder_on(cache::DiskId disk) const;
 

@@ -30,6 +30,9 @@ class CacheWriters final : public content::BlobWriters {
   void store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
                   std::function<void()> done);
 
+  /// True if a writer that has just failed would succeed if it began again: see Inventory.
+  [[nodiscard]] bool has_other_disk(std::uint64_t size) const;
+
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_of_kind(cache::CopyKind kind);
   /// Their blobs are segments of datasets. They take no observer.
   [[nodiscard]] content::BlobWriters& for_datasets() { return datasets_; }

@@ -36,7 +36,8 @@ DataStore::DataStore(const boost::asio::any_io_executor& executor, const ConfigR
                             disk.error().message());
   }
   stores_.push_back(*std::move(files));
-  if (const auto point = missing_mount_of(data_dir)) {
+  const auto point = missing_mount_of(data_dir);
+  if (point) {
     logger(LogModule::cache)
         .error(
             "{} is in /etc/fstab but not mounted, so {} lies on another disk; run `waggle doctor`",
@@ -44,7 +45,9 @@ DataStore::DataStore(const boost::asio::any_io_executor& executor, const ConfigR
   }
   known_ = std::make_unique<KnownDisks>(data_dir);
   const auto is_home = std::bind_front(is_same_directory, data_dir);
-  const bool is_listed = limits_.disks.empty() || std::ranges::any_of(limits_.disks, is_home);
+  // Without its disk, the data directory takes blobs only if nothing else can.
+  const bool is_listed = std::ranges::all_of(limits_.disks, is_home) ||
+                         (!point && std::ranges::any_of(limits_.disks, is_home));
   disks_ = std::make_unique<cache::DiskSet>(*stores_.front(), is_listed);
   watches_.push_back(std::make_unique<DiskWatch>(executor, *stores_.front(), *known_, is_listed));
   for (const std::string& path : limits_.disks) {
@@ -56,7 +59,7 @@ DataStore::DataStore(const boost::asio::any_io_executor& executor, const ConfigR
         is_home(path) ||
         std::ranges::any_of(limits_.disks, std::bind_front(is_same_directory, path));
     if (is_renamed) known_->set(path, std::nullopt);
-    if (!is_renamed && stores_.size() <= 2 * cache::listed_disks_max) add_disk(path, false);
+    if (!is_renamed && stores_.size() < cache::disks_max) add_disk(path, false);
   }
   open_disks(config);
 }

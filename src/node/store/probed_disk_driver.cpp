@@ -74,7 +74,7 @@ DiskProbeResult missing_because(std::string problem, bool is_taken = false) {
 }  // namespace
 
 WatchedFileOps& WatchedFileOps::of(cache::DiskId disk) {
-  static std::array<WatchedFileOps, 2 * cache::listed_disks_max + 1> all;
+  static std::array<WatchedFileOps, cache::disks_max> all;
   return all.at(disk);
 }
 

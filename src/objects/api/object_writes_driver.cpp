@@ -26,6 +26,10 @@ constexpr std::size_t write_block_bytes = limits::MiB;
 constexpr auto no_write_deadline = std::chrono::steady_clock::time_point::max();
 
 Error cache_write_error(boost::system::error_code error) {
+  // Clients repeat a request after 503, but not after 507.
+  if (error == MirrorError::unavailable)
+    return {503, "ServiceUnavailable",
+            "The disk that was taking the body has failed. Send it again."};
   return {507, "InsufficientStorage",
           "No node can store the body (" + error.message() +
               "). Delete objects, or give the cache more room."};

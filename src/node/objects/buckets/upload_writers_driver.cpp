@@ -209,7 +209,9 @@ class UploadWriters::Writer final : public content::BlobWriter {
           [this, remote = remote_, done = std::move(done)](bool is_good) {
             if (remote->is_closed()) return;
             local_.reset();
-            done(is_good ? Result<void>() : mirror::MirrorError::not_stored);
+            if (is_good) return done({});
+            const bool may_retry = owner_.local_.has_other_disk(std::max(size_, expected_bytes_));
+            done(may_retry ? mirror::MirrorError::unavailable : mirror::MirrorError::not_stored);
           });
   }
 

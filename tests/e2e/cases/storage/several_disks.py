@@ -98,7 +98,7 @@ def _(context):
     expect(all(shutil.disk_usage(disk.place).free >= 3 * MIB for disk in disks), "a disk has less than its reserve")
     before = hub.file_bytes()
     expect("one of cache.disks" in run(node, "warm", "--pin", "hf:org/large", status=1).stderr, "the error")
-    expect(hub.file_bytes() - before < 2 * 70 * MIB, "the file was fetched again in vain")
+    expect(hub.file_bytes() - before < MIB, "the file was fetched in vain")
 
 
 @case("added disks keep the content and live mounts, and a removed one is named and keeps its only replicas")
