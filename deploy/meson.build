@@ -37,7 +37,9 @@ wrapper = find_program('exe_wrapper', 'env')
 manual = []
 manual_sources = files(
   'manual/help_text.py',
+  '../docs/guide/network.md',
   '../docs/guide/operations.md',
+  '../docs/guide/restarts.md',
   '../docs/guide/troubleshooting.md',
   '../docs/reference/configuration.md',
   '../docs/reference/configuration-syntax.md',

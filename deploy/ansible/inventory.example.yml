@@ -1,4 +1,4 @@
-# Copy it, fill it in from the worksheet in docs/guide/bare-metal.md, and pass it with -i.
+# Copy it, fill it in from the worksheet in docs/guide/ansible.md, and pass it with -i.
 waggle:
   hosts:
     node-01: { ansible_host: 10.0.0.1 }

@@ -1,4 +1,4 @@
-# Changes the cluster's key while everything runs, step by step as in docs/guide/operations.md, "Changing the cluster key":
+# Changes the cluster's key while everything runs, step by step as in docs/guide/cluster-key.md:
 #   ansible-playbook -i inventory.yml rotate-key.yml
 # Each step ends when every member has done it. After an interruption go on with the step that did not end:
 #   ansible-playbook -i inventory.yml rotate-key.yml --tags promote,retire

@@ -24,7 +24,7 @@ key:
   # -- The names in that Secret. A rotation has two, of which the first encrypts.
   files: [cluster.key]
 
-# -- [Separates tenants](docs/guide/kubernetes.md#several-tenants): every caller needs its own credential for private images,
+# -- [Separates tenants](docs/guide/access.md#on-kubernetes): every caller needs its own credential for private images,
 # models and objects (`access: challenge`). Otherwise, all who reach a node's loopback share the cache and the nodes' credentials.
 multiTenant: false
 
@@ -110,7 +110,7 @@ objects:
   tls:
     # -- A `kubernetes.io/tls` Secret for the S3 API. Pods then use https.
     existingSecret: ""
-  # -- Host names for [virtual-hosted requests](docs/guide/objects.md#addressing). Each needs a wildcard in your DNS.
+  # -- Host names for [virtual-hosted requests](docs/guide/s3-access.md#addressing). Each needs a wildcard in your DNS.
   domains: []
   # -- Copies of each object of a local bucket.
   replicas: 2
@@ -147,7 +147,7 @@ preload: []
 warmDirectories: []
 
 csi:
-  # -- The CSI driver `csi.waggle.dev`, with which pods [mount models](docs/guide/volumes.md#in-pods) by name.
+  # -- The CSI driver `csi.waggle.dev`, with which pods [mount models](docs/guide/pod-volumes.md) by name.
   # It is a privileged container beside waggled, and needs `cache.type: hostPath`.
   enabled: false
   # -- kubelet's directory. MicroK8s has `/var/snap/microk8s/common/var/lib/kubelet`, and k0s `/var/lib/k0s/kubelet`.
@@ -158,7 +158,7 @@ cache:
   type: hostPath
   # -- The directory on the node.
   hostPath: /var/lib/waggle
-  # -- A directory for content on each of the node's [disks](docs/guide/kubernetes.md#local-disks), such as
+  # -- A directory for content on each of the node's [disks](docs/guide/kubernetes-nodes.md#local-disks), such as
   # `[/mnt/nvme0/waggle, /mnt/nvme1/waggle]`. Identity and pins stay in `cache.hostPath`. To keep content there too,
   # add its subdirectory `data`.
   disks: []
@@ -201,7 +201,7 @@ tolerations: [{ operator: Exists }]
 nodeSelector: { kubernetes.io/os: linux }
 # -- As in a pod. Fargate and virtual-kubelet nodes are always excluded.
 affinity: {}
-# -- The key of a [taint](docs/guide/kubernetes.md#new-nodes) that each pod removes from its Node once it is ready.
+# -- The key of a [taint](docs/guide/kubernetes-nodes.md#new-nodes) that each pod removes from its Node once it is ready.
 # It allows the pods to patch Nodes.
 startupTaint: ""
 # -- As in a pod.
@@ -220,7 +220,7 @@ updateStrategy:
   maxUnavailable: 10%
 # -- How long running downloads may delay the end of a pod. An idle pod ends at once.
 terminationGracePeriodSeconds: 300
-# -- While a node's pod is not ready, the Services [lead its clients to other nodes](docs/guide/kubernetes.md#rollouts), and `allow`
+# -- While a node's pod is not ready, the Services [lead its clients to other nodes](docs/guide/rollouts.md), and `allow`
 # also admits the nodes' addresses. If false, they lead to a client's own node only. `null` means true from Kubernetes 1.34.
 preferSameNode: null
 # -- The CSI driver and containerd's set-up stay until waggled has exited. `null` means true from Kubernetes 1.29;
@@ -253,7 +253,7 @@ rbac:
   readNodes: true
   # -- The OpenShift SCC that the pods may use.
   securityContextConstraints: ""
-# -- The Node's label that gives its [zone](docs/guide/kubernetes.md#zones), unless `config` sets `node.zone`. Empty: none.
+# -- The Node's label that gives its [zone](docs/guide/kubernetes-nodes.md#zones), unless `config` sets `node.zone`. Empty: none.
 zoneLabel: topology.kubernetes.io/zone
 # -- Report `P2PConnected` and other events on the pods.
 events: true
@@ -336,7 +336,7 @@ overlaybd:
 
 # -- Instead of running waggled, delete each node's cache and mirror entries. Use it before `helm uninstall` to leave nothing behind.
 # A node that may hold objects of local buckets keeps its data directory, unless it was
-# [drained](docs/guide/operations.md#removing-a-node).
+# [drained](docs/guide/remove-node.md).
 cleanUp: false
 # -- With `cleanUp`, delete those directories too, and with them the local buckets.
 cleanUpObjects: false

@@ -1,4 +1,4 @@
-# OpenShift. Its runtime is CRI-O: deliver the registries.conf drop-in of docs/guide/runtimes.md with a MachineConfig.
+# OpenShift. Its runtime is CRI-O: deliver the registries.conf drop-in of docs/guide/podman.md with a MachineConfig.
 containerd: { configure: false, contentStore: "" }
 # The only built-in SCC that allows the host's network, its directories and an init container that runs as root.
 rbac: { securityContextConstraints: privileged }

@@ -33,7 +33,7 @@ Access is open, which suits a cluster with one tenant.
   - {{ . }}
 {{- end }}
   - list the names of that content on port {{ .Values.ports.ops }}
-To make every caller show a credential of its own, set multiTenant=true. See docs/guide/kubernetes.md.
+To make every caller show a credential of its own, set multiTenant=true. See docs/guide/access.md.
 {{- else }}
 Tenants are separated: every caller needs a credential of its own for private images and models.
 {{- if $config.objects.access_keys_file }}

@@ -14,11 +14,6 @@ PAGE = "tutorial.md"
 SEPARATOR = "--- next command ---"
 
 
-def steps():
-    """Each command of the page, with the output below it."""
-    return re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(blocks(PAGE, "console")), re.M)
-
-
 def matches(shown, printed):
     """`...` stands for any text within a line. The widths of columns may differ."""
     shown, printed = (re.sub(r" +", " ", text) for text in (shown, printed))
@@ -33,8 +28,7 @@ def script_of(command):
 
 @case("its commands lead to a shared pull, and print what the page shows")
 def _(context):
-    expect_equal([text for text, _ in steps()], [command.text for command in commands(PAGE)], "the commands with a prompt")
-    (build, _), *rest = steps()
+    (build, _), *rest = [(command.text, command.shown) for command in commands(PAGE)]
     expect_equal(build, "./dev demo", "the command that the programs under test replace")
     scratch = context.scratch
     for name in ("waggle", "waggled"):
