@@ -1,10 +1,10 @@
 #!/bin/bash
-# A hundred real memberlist nodes in one process (bench/peers/memberlist); arguments go to it. Go is
-# installed here, because nothing else needs it; the module comes from the Go module proxy.
+# A hundred real memberlist nodes in one process (bench/peers/memberlist); arguments go to it.
+# The module comes from the Go module proxy.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export PATH=$PATH:/usr/local/go/bin
-if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+dev.d/tools/need_go.sh
 program=$PWD/build-bench/peers/memberlist
 mkdir -p "$(dirname "$program")"
 (cd bench/peers/memberlist && CGO_ENABLED=0 go build -o "$program" .)

@@ -124,6 +124,11 @@ case $(toolchain) in
     exit 2
     ;;
 esac
+wanted_python=$(cat .python-version)
+if [ "$(toolchain)" != conda ] && ! python3 -c "import sys; sys.exit(sys.version_info < (${wanted_python/./, }))"; then
+  say "the scripts need Python $wanted_python or later as python3; install it, or set WAGGLE_TOOLCHAIN=conda" >&2
+  exit 1
+fi
 if [ "$(toolchain)" = conda ]; then
   # The environment has no package of BLAKE3's C library.
   with_cargo dev.d/build/blake3.sh || { say "cannot fetch the crate blake3, which the build needs" >&2; exit 1; }

@@ -7,7 +7,7 @@ export PATH=$PATH:/usr/local/go/bin
 suite=v0.0.0-20260831232431-97274622c111 olareg=v0.2.2
 bin=$PWD/.deps/oci/$suite-$olareg
 if [ ! -x "$bin/conformance" ] || [ ! -x "$bin/olareg" ]; then
-  if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+  dev.d/tools/need_go.sh
   CGO_ENABLED=0 GOBIN=$bin go install "github.com/opencontainers/distribution-spec/conformance@$suite"
   CGO_ENABLED=0 GOBIN=$bin go install "github.com/olareg/olareg/cmd/olareg@$olareg"
 fi

@@ -4,5 +4,5 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 export PATH=$PATH:/usr/local/go/bin
 if [ -x .deps/csi/csi-sanity ]; then exit; fi
-if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+dev.d/tools/need_go.sh
 GOBIN=$PWD/.deps/csi CGO_ENABLED=0 go install -p 1 github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.3.1

@@ -12,7 +12,7 @@ ln -s "$bin" .deps/kube/bin
 
 # The definition of PodMonitor, which the chart offers, is published in the Prometheus operator's Go module.
 if [ ! -e .deps/kube/podmonitors.yaml ]; then
-  if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+  dev.d/tools/need_go.sh
   module=$(go mod download -json github.com/prometheus-operator/prometheus-operator@$prometheus_operator |
     sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')
   install -m 644 "$module/example/prometheus-operator-crd/monitoring.coreos.com_podmonitors.yaml" \

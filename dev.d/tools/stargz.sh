@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export PATH=$PATH:/usr/local/go/bin
-if ! command -v go >/dev/null; then dev.d/build/setup.sh go; fi
+dev.d/tools/need_go.sh
 program=$PWD/.deps/stargz/stargz
 cd tests/e2e/tools/stargz
 CGO_ENABLED=0 go build -p 1 -buildvcs=false -o "$program" .

@@ -38,7 +38,7 @@ class KeyBinder {
     // content. The daemon locks it. The parent directory must exist.
     add("node.data_dir", path(node.data_dir, typed_));
     // The node's rack or zone, at most 32 bytes. Replicas are spread over zones, and [downloads
-    // stay inside one](docs/guide/operations.md#zones) where they can.
+    // stay inside one](docs/guide/zones.md) where they can.
     add("node.zone", text(node.zone));
     // Names and values by which `--nodes label=K=V` selects this node.
     add("node.labels", text_map(node.labels));
@@ -46,7 +46,7 @@ class KeyBinder {
     // node's ports, such as `waggle.example` or `*.nodes.example`.
     add("node.host_names", words(node.host_names));
     // The time between SIGTERM and SIGKILL, at least `10s`. Running downloads [may use
-    // it](docs/guide/operations.md#restarts). `0` means unknown.
+    // it](docs/guide/restarts.md#restarts). `0` means unknown.
     add("node.stop_timeout", duration(node.stop_timeout));
     // Set it on all nodes if a TCP load balancer [may lead a client to any of
     // them](docs/internals/restarts.md#behind-a-load-balancer).
@@ -84,13 +84,13 @@ class KeyBinder {
 
   void add_transfer(Config::Transfer& transfer) {
     // Limits the content that this node sends to peers, to at least `64KiB` per second; 0 is
-    // unlimited. See [bandwidth](docs/guide/operations.md#bandwidth).
+    // unlimited. See [bandwidth](docs/guide/network.md#bandwidth).
     add("transfer.max_upload", rate(transfer.max_upload));
     // Limits what this node receives from peers and origins together, to at least `64KiB` per
     // second; 0 is unlimited.
     add("transfer.max_download", rate(transfer.max_download));
     // Bytes per second of this node's link, at least `64KiB`; 0 [measures
-    // it](docs/guide/operations.md#slow-nodes). It limits nothing.
+    // it](docs/guide/network.md#slow-nodes). It limits nothing.
     add("transfer.link_rate", rate(transfer.link_rate));
     // Workers that hash and write, up to 256; 0 is one per CPU that affinity and cgroup quota
     // allow, from 2 to 32. With more than two, sessions get threads too.
@@ -98,14 +98,14 @@ class KeyBinder {
     // The most memory for transfer buffers, `384MiB` to `64GiB`; they are allocated only as the
     // rate needs them. 0 is 96 MiB per worker, within a quarter of the machine's or the cgroup's
     // memory, and at least `384MiB`. It does not cover [the node's other
-    // memory](docs/guide/operations.md#memory).
+    // memory](docs/guide/sizing.md#memory).
     add("transfer.max_memory", size(transfer.max_memory));
     // The most TCP connections to one node, 1 to 32; the lower of the two nodes' values applies.
     // They are added only while they raise the rate.
     add("transfer.connections_per_peer", count(transfer.connections_per_peer));
     // DSCP code point of the TCP sessions between nodes, 0 to 63; 8 (CS1) means lower effort.
     add("transfer.dscp", count(transfer.dscp));
-    // `once`: content enters each [zone](docs/guide/operations.md#zones) one time. `origin`: each
+    // `once`: content enters each [zone](docs/guide/zones.md) one time. `origin`: each
     // zone takes its own copy from the origin, and asks other zones only for what no origin
     // delivers.
     add("transfer.cross_zone", choice(transfer.cross_zone, {"once", "origin"}));
@@ -182,7 +182,7 @@ class KeyBinder {
     // The registry for requests that name none.
     add("mirror.default_registry", text(mirror.default_registry));
     // The only registry that gets a new [login with a plain user
-    // name](docs/guide/runtimes.md#logins).
+    // name](docs/guide/logins.md).
     add("mirror.login_registry", text(mirror.login_registry));
     // `upstream` asks the registry every time; `peers` prefers the cluster's last answer, which may
     // be old; `off` answers 404.
@@ -190,7 +190,7 @@ class KeyBinder {
     // Longest wait of a client for the first byte, or any later one; above 0. On `/blobs`, it is 30
     // times as long unless the origin has failed. Registry clients without a fallback [wait
     // longer](docs/reference/upstream.md#when-waggled-cannot-get-through), as do all clients [at
-    // the download limit](docs/guide/operations.md#bandwidth).
+    // the download limit](docs/guide/network.md#bandwidth).
     add("mirror.first_byte", duration(mirror.first_byte));
     // Multiplied by `mirror.prefetch.workers`, the read-ahead for an overlaybd layer. It is rounded
     // down to 1 to 16 extents of 16 MiB, which gives 3 by default.
@@ -242,8 +242,8 @@ class KeyBinder {
     add("huggingface.revalidate", duration(huggingface.revalidate));
     // Serve the [xet protocol](docs/guide/huggingface.md#xet) to clients that gain by it.
     add("huggingface.xet", flag(huggingface.xet));
-    // Further [addresses](docs/guide/huggingface.md#xet) at which xet is offered, as `HOST` or
-    // `HOST:PORT` with `*`.
+    // Further [addresses](docs/guide/hub-clients.md#encrypt-the-tokens) at which xet is offered, as
+    // `HOST` or `HOST:PORT` with `*`.
     add("huggingface.xet_hosts", words(huggingface.xet_hosts));
   }
 
@@ -257,7 +257,7 @@ class KeyBinder {
     // `ACCESS:SECRET` on each line. A changed file counts within a second.
     add("objects.access_keys_file", path(objects.access_keys_file, typed_));
     // Host names of the S3 API, such as `s3.example`. A request to `BUCKET.<domain>` is
-    // [virtual-hosted](docs/guide/objects.md#addressing), as one to `BUCKET.localhost` always is.
+    // [virtual-hosted](docs/guide/s3-access.md#addressing), as one to `BUCKET.localhost` always is.
     // Browsers may use these names too.
     add("objects.domains", words(objects.domains));
     // A certificate in PEM. Callers off loopback must then use https. Changed files count within a
@@ -275,7 +275,7 @@ class KeyBinder {
     // Backed buckets: a map from the name that clients use to its settings.
     add("objects.buckets", {KeySpec::Shape::entries, {}});
     // The store's API. See [buckets at GCS and
-    // Azure](docs/guide/clouds.md#buckets-at-gcs-and-azure).
+    // Azure](docs/guide/cloud-buckets.md).
     add("objects.buckets.NAME.provider", choice(bucket.provider, {"s3", "gcs", "azure"}));
     // The store's URL without the bucket; it may have a path. It is required, except for `gcs`, and
     // always allowed. For a private CA, set `ca_file` in the `upstream.registries` entry of its
@@ -325,7 +325,7 @@ class KeyBinder {
     add("ops.expose", choice(config.ops.expose, {"health", "all"}));
     // Unix socket for the full API, mode 0660; `""` disables it.
     add("ops.socket", path(config.ops.socket, typed_));
-    // Unix socket for [every local user](docs/guide/publish.md#ordinary-users), mode 0666; `""`
+    // Unix socket for [every local user](docs/guide/users.md), mode 0666; `""`
     // disables it.
     add("ops.user_socket", path(config.ops.user_socket, typed_));
 
@@ -362,14 +362,14 @@ class KeyBinder {
     add("kubernetes.pod", text(config.kubernetes.pod));
     // The name of its Node. Empty: taken from the same token.
     add("kubernetes.node", text(config.kubernetes.node));
-    // The [Node's label](docs/guide/kubernetes.md#zones) that fills an empty `node.zone`; empty:
-    // the Node is not read.
+    // The [Node's label](docs/guide/kubernetes-nodes.md#zones) that fills an empty `node.zone`;
+    // empty: the Node is not read.
     add("kubernetes.zone_label", text(config.kubernetes.zone_label));
-    // The key of a [taint](docs/guide/kubernetes.md#new-nodes) that is removed from the Node once
-    // waggled is ready.
+    // The key of a [taint](docs/guide/kubernetes-nodes.md#new-nodes) that is removed from the Node
+    // once waggled is ready.
     add("kubernetes.startup_taint", text(config.kubernetes.startup_taint));
     // The file of `waggle containerd apply --bypass-file`, from which a
-    // [bypass](docs/guide/kubernetes.md#when-pulls-bypass-waggle) is reported.
+    // [bypass](docs/guide/bypass.md#on-kubernetes) is reported.
     add("kubernetes.bypass_file", path(config.kubernetes.bypass_file, typed_));
     // Follow the resource [`Pin`](docs/guide/pins.md).
     add("kubernetes.pins", flag(config.kubernetes.pins));

@@ -133,7 +133,7 @@ struct Metrics::Impl {
       gauges("name_records", "Name records in this node's copy of the table, by kind");
   // Labels: `state`: healthy, full, read-only, hung, failed.
   //
-  // See [a sick disk](docs/guide/operations.md#a-sick-disk).
+  // See [a sick disk](docs/guide/sick-disk.md).
   Family<Gauge>& disk_state =
       gauges("disk_state", "1 for the state of the data directory's disk, 0 for the others");
   // Labels: `disk`: its path; `state`: healthy, full, read-only, hung, failed, missing.
@@ -141,7 +141,7 @@ struct Metrics::Impl {
   // See [several disks](docs/guide/disks.md).
   Family<Gauge>& cache_disk_state =
       gauges("cache_disk_state", "1 for the state of each disk of cache.disks, 0 for the others");
-  // See [when pulls bypass waggle](docs/guide/kubernetes.md#when-pulls-bypass-waggle).
+  // See [when pulls bypass waggle](docs/guide/bypass.md#on-kubernetes).
   Gauge& bypassed =
       gauges("runtime_bypassed",
              "1 if the container runtime is known not to pull through waggle, otherwise 0")
@@ -265,7 +265,7 @@ struct Metrics::Impl {
   /// The series of `bytes`. Some count thousands of times a second, and a lookup by labels is slow.
   std::array<std::array<Counter*, source_names.size()>, protocol_names.size()> bytes_of{};
   Counter& upload = counters("upload_bytes_total", "Content bytes sent to peers").Add({});
-  // It includes duplicates. See [zones](docs/guide/operations.md#zones).
+  // It includes duplicates. See [zones](docs/guide/zones.md).
   Counter& cross_zone =
       counters("cross_zone_bytes_total", "Content bytes received from peers in other zones")
           .Add({});

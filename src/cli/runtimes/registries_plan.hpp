@@ -1,5 +1,5 @@
 // Builds waggle's registries.conf.d drop-in. A [[registry]] in a drop-in replaces the earlier one
-// with its prefix, so each entry repeats what the other files say. See docs/guide/runtimes.md.
+// with its prefix, so each entry repeats what the other files say. See docs/guide/podman.md.
 #pragma once
 
 #include "cli/runtimes/registries_conf.hpp"

@@ -1,5 +1,5 @@
 // How far a change of the cluster key has come, and whom a change would cut off: read off the
-// members' records. A core: no I/O. Steps of a rotation: docs/guide/operations.md.
+// members' records. A core: no I/O. Steps of a rotation: docs/guide/cluster-key.md.
 #pragma once
 
 #include "base/crypto/keys.hpp"

@@ -1,5 +1,5 @@
 // `/blobs/<absolute url>`: overlaybd's way to name a blob by where it lies upstream. What the URL
-// says about its content is read here; the client is described in docs/guide/overlaybd.md.
+// says about its content is read here; the client is described in docs/internals/streaming.md.
 #pragma once
 
 #include "base/digest.hpp"

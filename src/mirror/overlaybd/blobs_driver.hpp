@@ -1,6 +1,6 @@
 // `GET /blobs/<absolute url>` for overlaybd, on an HttpServer: a range is answered 206 with exactly
 // its bytes and a real total, or with an error status; never 200, which overlaybd would take for
-// the bytes at its offset. What the client does with each status: docs/guide/overlaybd.md.
+// the bytes at its offset. What the client does with each status: docs/internals/streaming.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -19,7 +19,7 @@ struct CredentialSettings {
   bool is_anonymous = false;
 };
 
-/// plan_credentials() for any provider; docs/guide/clouds.md has the order.
+/// plan_credentials() for any provider; docs/guide/cloud-buckets.md has the order.
 [[nodiscard]] CredentialPlan plan_store_credentials(
     const CredentialSettings& settings, const std::map<std::string, std::string>& environment);
 /// plan_role() for any provider: nullopt unless the file's credentials must be exchanged for

@@ -33,7 +33,8 @@ def lose_all(node, disks):
 
 
 def pinned_names(node):
-    return sorted((row["name"], row["version"], row["complete"], row["pinned"]) for row in run_json(node, "ls", "--names")["content"])
+    rows = run_json(node, "ls", "--names")["content"]
+    return sorted((row["name"], row["version"], row["complete"], row["pinned"]) for row in rows)
 
 
 @case("pins of an image, a part of a model, objects and a URL come back from their origins")
@@ -90,12 +91,13 @@ def upload(context, fault):
     (node,) = idle_nodes(context, 1, config=ONE_REPLICA).nodes
     disks = add_disks(context.scratch, node)
     create_bucket([node.start().wait_ready()])
-    content, answer = os.urandom(24 * MIB), None
+    content = os.urandom(24 * MIB)
     with contextlib.ExitStack() as stack:
+        def written():
+            return [disk for disk in disks if any(path.stat().st_size > 4 * MIB for path in pathlib.Path(disk.place).rglob("*"))]
+
         def body():
             yield content[:12 * MIB]
-            def written():
-                return [disk for disk in disks if any(path.stat().st_size > 4 * MIB for path in pathlib.Path(disk.place).rglob("*"))]
             wait_for(written, 30, "a disk has the first part")
             stack.enter_context(getattr(written()[0], fault)())
             yield content[12 * MIB:]
