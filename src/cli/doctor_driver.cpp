@@ -100,20 +100,25 @@ void check_stale_hosts(const HostsTree& tree, const std::string& hosts_dir,
 void check_hosts_files(const HostsTree& tree, const std::string& hosts_dir,
                        const std::vector<std::string>& mirrors, std::vector<Finding>& out) {
   std::string named;
+  std::string others;
   for (const auto& directory : tree.directories) {
-    if (tree.lookup(directory.name) == &directory &&
-        check_hosts_file(tree, directory, mirrors, out))
-      named += (named.empty() ? "" : ", ") + directory.name;
+    if (tree.lookup(directory.name) != &directory) continue;
+    std::string& list = check_hosts_file(tree, directory, mirrors, out) ? named : others;
+    list += (list.empty() ? "" : ", ") + directory.name;
   }
   const std::string mirror = mirrors.empty() ? "127.0.0.1:30000" : mirrors.front();
   if (named.empty()) {
     out.push_back({"warn", tree.runtime,
                    tree.runtime + " does not use waggle's mirror: no hosts.toml in " + hosts_dir +
                        " names http://" + mirror,
-                   "run `waggle " + tree.runtime + " apply`"});
+                   "run `waggle " + tree.runtime + " apply" +
+                       (mirror.ends_with(":30000") ? "" : " --mirror http://" + mirror) + "`"});
   } else {
-    out.push_back(
-        {"ok", tree.runtime, tree.runtime + " is configured to use waggle for " + named, ""});
+    // A registry may be left out on purpose, so that is no warning.
+    out.push_back({"ok", tree.runtime,
+                   tree.runtime + " is configured to use waggle for " + named +
+                       (others.empty() ? "" : ", but not for " + others),
+                   ""});
   }
 }
 

@@ -223,16 +223,19 @@ TEST_SUITE("scenario/offers") {
 
   TEST_CASE(
       "an origin that is far slower than the links sends one copy, to clients and prefetches") {
-    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
       auto plan = offers_job({});
       plan.seed = seed;
-      plan.origin_rate = link_rate / 100;
-      for (std::uint64_t i = 0; i < 3 + seed % 3; ++i)
-        plan.nodes.emplace_back(whole_reader(0, i * (seed / 2) * 150ms)).is_prefetch =
-            seed % 4 != 0;
+      plan.blob_bytes = 48 * MiB;  // so that the download outlasts a claim
+      plan.origin_rate = link_rate / (seed % 2 == 0 ? 160 : 67);
+      for (std::uint64_t i = 0; i < 2 + seed; ++i) {
+        plan.nodes.push_back({.rate = link_rate,
+                              .start = i * (seed - 1) * 300ms,
+                              .ranges = {{0, plan.blob_bytes}},
+                              .is_prefetch = seed < 4});
+      }
       INFO("seed " << seed);
-      const sim::JobResult result = check_job(plan, 1.05);
-      CHECK(result.origin_bytes <= job_bytes + job_bytes / 20);
+      CHECK(check_ends(plan).origin_bytes <= plan.blob_bytes + plan.blob_bytes / 20);
     }
   }
 

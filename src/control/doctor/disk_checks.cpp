@@ -83,8 +83,8 @@ void check_disks(const DoctorFacts& facts, Findings& out) {
     out.push_back({Level::warn, "lost_files",
                    "the pins lack " + counted(facts.lost_pinned_blobs, "blob") +
                        ", which waggled tries to fetch again",
-                   "if this stays, the log says why; `waggle ls` shows which pins, and `waggle "
-                   "warm --pin` repairs one with your credentials"});
+                   "if this stays, the log says why; `waggle ls --names` shows which pins. Repeat "
+                   "the command that made one, or unpin it"});
   }
   for (const std::string& directory : facts.damaged_mounts) {
     out.push_back({Level::warn, "lost_files",

@@ -180,7 +180,8 @@ void check_udp(const DoctorFacts& facts, Findings& out) {
   if (!blocked.labels.empty()) {
     out.push_back({blocked.level, "udp",
                    "UDP is blocked between this node and " + listed(blocked.labels) +
-                       ": TCP works and the cluster key and name match, but gossip gets no answer",
+                       ": TCP from this node works and the cluster key and name match, but gossip "
+                       "gets no answer",
                    "allow UDP port " + blocked.port +
                        " in both directions, in host firewalls, security groups and network "
                        "policies"});

@@ -73,10 +73,11 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     for (const SnapshotPtr& lost : early_releases_.end(!outcome))
       core_.progress().warn(lost->pin.name + "@" + key_digits_of(lost->version) +
                             " was given up to make room");
-    if (outcome && request_.options.is_repair)
+    if (outcome && request_.options.repaired)
       logger(LogModule::cache)
-          .warn("cannot fetch the lost files of {} again: {}", loggable(request_.repaired),
-                loggable(outcome->problem));
+          .warn("cannot fetch the lost files of {} again: {}",
+                loggable(request_.options.repaired->pin.name),
+                loggable(core_.progress().at(steady_now()).problem));
     core_.end(deps_.core.now());
     for (const auto& source : sources_) source->ended();
     if (request_.done) request_.done(outcome ? nullptr : result_);
@@ -104,9 +105,9 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       sources_.push_back(std::move(source));
       JobVersion version;
       JobOutcome outcome = co_await fetch_files(&version, &builder);
-      if (request_.options.is_repair && !outcome && request_.options.pin)
+      if (request_.options.repaired && !outcome && request_.options.pin)
         outcome = co_await renew(&version, &builder);
-      if (request_.options.is_repair) co_return outcome;
+      if (request_.options.repaired) co_return outcome;
       if (!outcome) outcome = co_await current().describe(&version);
       if (!outcome) outcome = blobs_.stopped();
       if (outcome) co_return about(current().subject(), outcome);

@@ -14,7 +14,6 @@ struct FetchRequest {
   /// Optional. The job has ended, and uses its target no more. Gets the first snapshot, or null
   /// after a failure.
   std::function<void(SnapshotPtr)> done{};
-  std::string repaired{};  ///< the name for the log, if the job is a repair
 };
 
 /// @pre the table has the job of the options

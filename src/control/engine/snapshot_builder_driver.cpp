@@ -121,7 +121,7 @@ JobStep SnapshotBuilder::record() {
     std::set<std::string> owners;
     if (old && old != made.snapshot) {
       std::vector<Digest> blobs = old->blobs();
-      if (!options_.is_repair)
+      if (!options_.repaired)
         std::erase_if(blobs, [this](const Digest& blob) { return !deps_.is_here(blob); });
       owners = deps_.pins.table().holders_of(old->pin, blobs);
     }
@@ -194,8 +194,10 @@ JobStep SnapshotBuilder::pin() {
 
 JobStep SnapshotBuilder::renew(JobVersion version) {
   const SnapshotPtr old = deps_.snapshots.find(version.snapshot->id());
-  if (!old || old->version != version.snapshot->version || old->scope != version.snapshot->scope ||
-      old->files != version.snapshot->files || old->blobs() == version.snapshot->blobs())
+  if (version.snapshot->version != options_.repaired->version)
+    co_return "the origin has another version by now; `waggle unpin` it, and pin it again";
+  if (!old || old->scope != version.snapshot->scope || old->files != version.snapshot->files ||
+      old->blobs() == version.snapshot->blobs())
     co_return std::nullopt;
   auto renewed = std::make_shared<Snapshot>(*version.snapshot);
   renewed->created_ms = old->created_ms;

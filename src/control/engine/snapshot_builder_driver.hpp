@@ -33,7 +33,7 @@ class SnapshotBuilder {
   [[nodiscard]] JobStep renew(JobVersion version);
 
  private:
-  [[nodiscard]] bool pins_anew() const { return options_.pin && !options_.is_repair; }
+  [[nodiscard]] bool pins_anew() const { return options_.pin && !options_.repaired; }
   [[nodiscard]] std::vector<SnapshotPtr> shown() const;
   /// True if the job mounts the snapshot where it is not shown yet.
   [[nodiscard]] bool needs_tree(const Snapshot& snapshot) const;

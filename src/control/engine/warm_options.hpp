@@ -3,6 +3,7 @@
 
 #include "control/engine/job_table.hpp"
 #include "control/snapshots/mount_request.hpp"
+#include "control/snapshots/snapshot.hpp"
 #include "control/snapshots/warm_directory.hpp"
 #include "trees/file_filter.hpp"
 
@@ -29,8 +30,8 @@ struct WarmOptions {
   std::optional<std::string> caller{};
   JobId job = 0;
   bool is_get = false;  ///< the files go to the caller
-  /// It fetches again what a pin or a mount has lost, and makes no new pin or mount.
-  bool is_repair = false;
+  /// Set: the job fetches again what this has lost, and makes no new pin or mount.
+  SnapshotPtr repaired{};
   bool is_offline = false;
   /// An operator has given the command to this node alone, so no recent answer of the origin will
   /// do.

@@ -430,8 +430,8 @@ JobStart ContentJobs::start_fetch(const ops::NodeCommand& command, const Caller&
     refusal = "the cluster has the limit of 65536 pinned versions; use `waggle unpin --all`";
   auto options = warm_options(command, caller, refusal);
   if (!options) return {nullptr, refusal};
-  options->is_repair = request.options.is_repair;
-  if (options->is_repair) {
+  options->repaired = request.options.repaired;
+  if (options->repaired) {
     options->mount = request.options.mount;
     options->pin = request.options.pin;
   }
@@ -475,8 +475,7 @@ void ContentJobs::start_repair(const Snapshot& snapshot, std::vector<std::string
   if (std::holds_alternative<std::string>(subject) || std::ranges::any_of(table_.all(), is_running))
     return;
   FetchRequest request;
-  request.repaired = snapshot.pin.name;
-  request.options.is_repair = true;
+  request.options.repaired = std::make_shared<const Snapshot>(snapshot);
   request.options.pin = is_whole;
   if (!snapshot.files.empty()) request.options.mount.emplace();
   // A new object below a prefix changes its version, but not the objects that were lost.

@@ -599,7 +599,10 @@ void Mounts::set_readers(const std::string& id) {
                                  directory = all().at(id).record.directory] {
     if (!tree.set_readers())
       logger(LogModule::cache)
-          .warn("cannot change who may read {}; unmount it", loggable(directory));
+          .warn(
+              "cannot change who may read {}; unless a failed disk is the cause and will return, "
+              "unmount it",
+              loggable(directory));
   });
 }
 

@@ -69,7 +69,7 @@ std::optional<std::string> Handover::find_obstacle(bool is_synced) {
     return "objects.replicas is " + std::to_string(replicas) + ", but only " +
            std::to_string(other_count()) +
            (other_count() == 1 ? " other node is" : " other nodes are") +
-           " up and not draining; add nodes, lower objects.replicas on all nodes, "
+           " up and not draining; add nodes, restart all nodes with fewer objects.replicas, "
            "or delete the local buckets";
   }
   unhindered_at_ = context_.now();

@@ -72,6 +72,9 @@ JobStep ObjectListing::read_pages() {
     for (const mirror::s3::ListedObject& object : listing.objects) {
       const auto added = selection.add(object.key, object.size, object.etag);
       if (!added) co_return added.error().message;
+      if (const SnapshotPtr& repaired = job_.options.repaired;
+          repaired && std::cmp_greater(object.modified_seconds, repaired->created_ms / 1000))
+        later_keys_.insert(object.key);
     }
     if (token.empty() && listing.objects.empty() && listing.next_token.empty() && !request_.reader)
       job_.progress.note_not_found();
@@ -83,6 +86,18 @@ JobStep ObjectListing::read_pages() {
   if (!selected) co_return Trouble(selected.error().message, FailureCause::not_found);
   objects_ = std::move(*selected);
   co_return std::nullopt;
+}
+
+// A snapshot does not name its packed and empty objects, so only their times tell.
+void ObjectListing::drop_later(const Snapshot& snapshot) {
+  std::set<std::string_view> keys, paths;
+  for (const SnapshotEntry& part : snapshot.parts) keys.insert(part.path);
+  for (const SnapshotEntry& file : snapshot.files) paths.insert(file.path);
+  std::erase_if(objects_,
+                [&, has_packs = snapshot.has_packs()](const mirror::SelectedObject& object) {
+                  if (keys.contains(object.key) || paths.contains(object.path)) return false;
+                  return later_keys_.contains(object.key) || (object.size > 0 && !has_packs);
+                });
 }
 
 void ObjectListing::take(const PinnedObjects& pinned) {

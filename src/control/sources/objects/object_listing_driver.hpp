@@ -26,6 +26,8 @@ class ObjectListing {
   /// Takes a pin's objects instead, which are then read from their holders alone. @param pinned
   /// must outlive the object
   void take(const PinnedObjects& pinned);
+  /// Leaves out the objects that were added after the snapshot. @pre the job repairs it
+  void drop_later(const Snapshot& snapshot);
   /// Corrects the object's size and ETag to those that are read. Fails if files would be of two
   /// versions.
   [[nodiscard]] JobStep open(std::size_t index, mirror::s3::ReadPurpose purpose,
@@ -62,6 +64,7 @@ class ObjectListing {
   mirror::s3::ObjectReads& reads_;
   ObjectRequest request_;
   std::vector<mirror::SelectedObject> objects_;
+  std::set<std::string> later_keys_;  ///< in a repair: modified after its snapshot was made
   bool is_listed_ = false;
   std::optional<mirror::s3::OpenObject> sized_;  ///< the one object that no listing has described
   const PinnedObjects* pinned_ = nullptr;

@@ -41,6 +41,10 @@ class ObjectsSource final : public JobSource {
     if (!order.version.empty() && (outcome || listing_.version() != order.version))
       outcome = co_await find_ordered(std::move(outcome));
     if (outcome) co_return outcome;
+    if (const SnapshotPtr& repaired = job_.options.repaired;
+        repaired && job_.options.pin && !listing_.name().is_url() &&
+        listing_.version() != repaired->version)
+      listing_.drop_later(*repaired);
     if (snapshot_.version.empty() && (listing_.is_fixed() || order.only_resolves))
       snapshot_.version = listing_.version();
     version->outline = snapshot_;

@@ -59,11 +59,14 @@ def _(context):
         run(node, "warm", "--pin", *words)
     before, large = pinned_names(node), {blob for disk in disks for blob, size in blobs_in(entry_of(disk)).items() if size > MIB}
     expect_equal(len(large), 3 + 2 + 3 + 1, "the layers, shards and objects")
+    store.put("set/later", os.urandom(3 * MIB))
     lose_all(node, disks)
     wait_for(lambda: large <= cached(node, "pinned") and not findings(node, "lost_files"), 90, "the pins are whole", every=0.5)
     expect_equal(pinned_names(node), before, "the names")
     expect(repo.files()["weights/1.bin"].sha256 not in cached(node), "the repair has fetched a file that was left out")
     hub.stop()
+    run(node, "mount", "--offline", f"s3://{BACKED}/set/", objects := context.scratch.dir("objects"))
+    expect_equal(sorted(os.listdir(objects)), ["0", "1", "2"], "the pinned objects")
     run(node, "mount", "--offline", MODEL, "--exclude", "weights/1*", context.scratch.dir("mount"))
 
 
@@ -81,6 +84,7 @@ def _(context):
     repo.gated, repo.readers = True, {"hf_user"}
     lose_all(node, disks)
     wait_for(lambda: "cannot fetch the lost files of hf:org/model" in node.log(), 60, "the log names the pin", every=0.2)
+    expect("canceled" not in node.log(), "the log hides the cause")
     texts = " ".join(str(one) for one in findings(node, "lost_files"))
     expect("the pins lack" in texts and link in texts, texts)
     run(node, "warm", "--pin", MODEL, token="hf_user")
