@@ -15,7 +15,7 @@
 namespace waggle {
 
 /// True if the bytes are in the page cache. Before Linux 6.5 it tests one byte in each 256 KiB, and
-/// is true where the file system cannot tell.
+/// is true where the file system cannot tell. It is false if the read fails, as on a dead disk.
 [[nodiscard]] inline bool is_in_page_cache(int descriptor, std::uint64_t offset,
                                            std::uint64_t size) {
   if (size == 0) return true;
@@ -35,7 +35,7 @@ namespace waggle {
   const iovec part{&sample, 1};
   for (std::uint64_t at = offset;; at = std::min(last, at + step_bytes)) {
     if (::preadv2(descriptor, &part, 1, static_cast<off_t>(at), RWF_NOWAIT) < 0)
-      return errno != EAGAIN;
+      return errno == EOPNOTSUPP || errno == EINVAL || errno == ENOSYS;
     if (at == last) return true;
   }
 }

@@ -107,6 +107,7 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
       JobOutcome outcome = co_await fetch_files(&version, &builder);
       if (request_.options.repaired && !outcome && request_.options.pin)
         outcome = co_await renew(&version, &builder);
+      if (request_.options.repaired && !outcome) outcome = check_repair();
       if (request_.options.repaired) co_return outcome;
       if (!outcome) outcome = co_await current().describe(&version);
       if (!outcome) outcome = blobs_.stopped();
@@ -137,6 +138,17 @@ class FetchJob final : public CacheJob, public std::enable_shared_from_this<Fetc
     if (outcome) co_return outcome;
     core_.begin_finishing();
     co_return co_await builder->renew(std::move(*version));
+  }
+
+  [[nodiscard]] JobOutcome check_repair() const {
+    const WarmOptions& options = request_.options;
+    const bool is_whole =
+        std::ranges::none_of(options.repaired->files, [&](const SnapshotEntry& file) {
+          return file.size > 0 && options.filter.accepts(file.path) && !deps_.is_here(file.digest);
+        });
+    return trouble_if(
+        is_whole ? ""
+                 : "the origin has other files by now; pin it again, or mount it with --replace");
   }
 
   [[nodiscard]] JobSource& current() const { return *sources_.back(); }

@@ -115,6 +115,27 @@ def copy_from_peer(context, fault):
         expect(shows(mount, repo), "the mount lacks files")
 
 
+@case("dead just before a read: cached files come from a peer at once")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = add_model(hub, count=9, size=2 * MIB)
+    cluster = context.idle_cluster(hub, 2, hub.config())
+    node, peer = cluster.nodes
+    sick, *_ = add_disks(context.scratch, node)
+    cluster.start()
+
+    def read_all():
+        for path, file in repo.files().items():
+            body = http_get(file_url(node.huggingface, repo, path), timeout=60).body
+            expect_equal(hashlib.sha256(body).hexdigest(), file.sha256, f"a client's {path}")
+
+    for each in (peer, node):
+        run(each, "warm", MODEL)
+    read_all()
+    with sick.dead():
+        read_all()
+
+
 def add_cases(fault):
     case(f"{fault} during a copy from a peer: the job needs no origin")(lambda context: copy_from_peer(context, fault))
     case(f"{fault} during a download: the job and the clients get all")(lambda context: download(context, fault))

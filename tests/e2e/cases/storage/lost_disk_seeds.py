@@ -26,7 +26,7 @@ from .lost_disk import LOSSES, STATES
 from .several_disks import add_model, shows
 
 FAULTS = ("read_only", "frozen", "unmounted", "emptied", "filled")
-ROUNDS = 3 if IS_SOAK else 2
+ROUNDS = 3 if IS_SOAK else 2  # and a last one, in which a disk dies
 SIZES = (20_000, 700_000, 3 * MIB)
 
 
@@ -94,7 +94,7 @@ def play(context, seed):
         wait_for(lambda: says_replicated(world.node), 60, "all objects have two replicas", every=0.2)
 
     with concurrent.futures.ThreadPoolExecutor(len(verbs) + 1) as pool:
-        for turn, fault in enumerate(generator.sample(FAULTS, ROUNDS)):
+        for turn, fault in enumerate([*generator.sample(FAULTS, ROUNDS), "dead"]):
             disk = generator.choice(world.disks)
             print(f"  {fault}: {disk.place}")
             # Until a peer has it, a publication is lost with its disk.
@@ -103,11 +103,15 @@ def play(context, seed):
             running = {name: pool.submit(verb, name, generator.choice(SIZES)) for name, verb in names.items()}
             time.sleep(generator.uniform(0, 0.8))  # not a wait: it chooses the moment of the fault
             with getattr(disk, fault)():
+                for name, check in checks.items():
+                    if name.startswith(("read", "put")):  # clients do not wait for a repair
+                        check()
                 checks |= {name: result.result() for name, result in running.items()}
                 if fault != "filled":  # a download that moves away leaves room
                     wait_disk(world.node, disk, *STATES[fault])
                 expect_whole()
-            wait_disk(world.node, disk, "healthy")
+            if fault != "dead":
+                wait_disk(world.node, disk, "healthy")
             expect_whole()
 
 
