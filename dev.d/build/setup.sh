@@ -125,7 +125,8 @@ case $(toolchain) in
     ;;
 esac
 wanted_python=$(cat .python-version)
-if [ "$(toolchain)" != conda ] && ! python3 -c "import sys; sys.exit(sys.version_info < (${wanted_python/./, }))"; then
+if [ "$(toolchain)" != conda ] && command -v python3 >/dev/null &&
+  ! python3 -c "import sys; sys.exit(sys.version_info < (${wanted_python/./, }))"; then
   say "the scripts need Python $wanted_python or later as python3; install it, or set WAGGLE_TOOLCHAIN=conda" >&2
   exit 1
 fi

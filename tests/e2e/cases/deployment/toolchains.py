@@ -24,10 +24,11 @@ BOOST = {
 }
 
 
-def set_up(context, distribution, user_id, *programs, gcc="16.2.0"):
+def set_up(context, distribution, user_id, *programs, gcc="16.2.0", python=None):
     """Returns the finished script, and the words that apt-get and micromamba got, and the names of the fetched sources."""
     home = pathlib.Path(context.scratch.dir(f"{distribution} {user_id} {len(programs)} {gcc}".replace(" ", "-")))
     shutil.copytree(f"{ROOT}/dev.d", home / "dev.d")
+    shutil.copy(f"{ROOT}/.python-version", home)
     script = home / "dev.d/build/setup.sh"
     script.write_text(script.read_text().replace("/usr/sbin/policy-rc.d", "policy-rc.d"))
     for name in ("bin", ".deps/aegis", ".deps/msgpack/usr/include/msgpack.hpp"):
@@ -35,6 +36,8 @@ def set_up(context, distribution, user_id, *programs, gcc="16.2.0"):
     for name in TOOLS:
         (home / "bin" / name).symlink_to(shutil.which(name))
     scripts = {"id": f"echo {user_id}", "g++": f"echo {gcc}", **dict.fromkeys(programs, MICROMAMBA)}
+    if python:
+        scripts["python3"] = python
     if distribution in BOOST:
         scripts |= {
             "apt-get": 'echo "$@" >>calls',
@@ -102,3 +105,9 @@ def _(context):
                           env={**os.environ, "PKG_CONFIG_LIBDIR": empty}, capture_output=True, text=True, timeout=180)
     complaint = done.stdout.partition("Install these missing dependencies")[2]
     expect("librust-blake3-dev" in complaint and "--force-fallback-for=blake3" in complaint, done.stdout[-2000:])
+
+
+@case("a Python that is too old for the scripts is named")
+def _(context):
+    done, _calls = set_up(context, "Debian 12", 0, python="exit 1")
+    expect_equal((done.returncode, "need Python 3." in done.stderr), (1, True), done.stderr)
