@@ -37,6 +37,13 @@ int copy_range(const cache::BlobFile& source, const VolumeFile& wanted, int targ
   return 0;
 }
 
+/// True if the file's disk reports an I/O error.
+bool fails_to_read(const std::string& path) {
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  char first = 0;
+  return (!file.is_open() || ::read(file.get(), &first, 1) < 0) && errno == EIO;
+}
+
 /// @param source  null: the file gets `text`  @return 0 or an errno
 int write_tree_file(const std::string& path, const VolumeFile& wanted,
                     const cache::BlobFile* source, std::string_view text = {}) {
@@ -170,6 +177,8 @@ VolumeFiles::Placed VolumeFiles::place(const VolumeFile& file, const std::string
   if (error == EXDEV || error == EMLINK || error == EPERM) error = copy_blob(file, path);
   if (error == ENOENT) error = EBADMSG;
   if (error == 0 && (file.size > 0 || file.offset)) error = verify(file, path);
+  // The error may also be that of the tree's disk, which must not cost a sound blob.
+  if (error == EIO && fails_to_read(disks_->path_of(file.blob))) error = EBADMSG;
   return placed;
 }
 
