@@ -24,6 +24,12 @@ STATES = {"read_only": ["read-only"], "frozen": ["hung"], "hanging": ["hung"], "
 LOSSES = ("unmounted", "dead", "emptied")
 
 
+def expect_served(node, repo):
+    for path, file in repo.files().items():
+        body = http_get(file_url(node.huggingface, repo, path), timeout=60).body
+        expect_equal(hashlib.sha256(body).hexdigest(), file.sha256, f"a client's {path}")
+
+
 def outlive(context, fault, is_stopped):
     hub = MockHub(context.scratch)
     shared, own, later = (add_model(hub, f"org/{name}", 6, 2 * MIB) for name in ("model", "own", "later"))
@@ -88,9 +94,7 @@ def download(context, fault):
     wait_for(lambda: node.api("status")["cache"]["bytes"] >= 9 * MIB, 30, "each disk is written")
     with getattr(sick, fault)():
         hub.release()
-        for path, file in other.files().items():
-            body = http_get(file_url(node.huggingface, other, path), timeout=60).body
-            expect_equal(hashlib.sha256(body).hexdigest(), file.sha256, f"a client's {path}")
+        expect_served(node, other)
         finish(job)
         expect(shows(mount, repo), "the mount lacks files")
         extra = hub.file_bytes() - repo.size() - other.size()
@@ -123,17 +127,11 @@ def _(context):
     node, peer = cluster.nodes
     sick, *_ = add_disks(context.scratch, node)
     cluster.start()
-
-    def read_all():
-        for path, file in repo.files().items():
-            body = http_get(file_url(node.huggingface, repo, path), timeout=60).body
-            expect_equal(hashlib.sha256(body).hexdigest(), file.sha256, f"a client's {path}")
-
     for each in (peer, node):
         run(each, "warm", MODEL)
-    read_all()
+    expect_served(node, repo)
     with sick.dead():
-        read_all()
+        expect_served(node, repo)
 
 
 def add_cases(fault):

@@ -4,14 +4,10 @@ WAGGLE_DISK_SEEDS=FIRST-LAST chooses the seeds."""
 
 import concurrent.futures
 import functools
-import hashlib
 import os
 import random
-import time
 
 from harness.buckets.replicas import create_bucket, expect_readable, put_objects, says_replicated
-from harness.clients.basic import http_get
-from harness.clients.hub_clients import file_url
 from harness.mocks.mock_hub import MockHub
 from harness.nodes.disk_list import add_disks, wait_disk
 from harness.operations.commands import cached, hashes, run
@@ -22,7 +18,7 @@ from harness.runner.process import wait_for
 from harness.servers.objects import IS_SOAK, idle_nodes
 
 from ..volumes.mount import WITHOUT_RIGHT_TO_MOUNT
-from .lost_disk import LOSSES, STATES
+from .lost_disk import LOSSES, STATES, expect_served
 from .several_disks import add_model, shows
 
 FAULTS = ("read_only", "frozen", "unmounted", "emptied", "filled")
@@ -34,19 +30,19 @@ class World:
     """Each verb returns a check, which must pass for as long as one disk fails at a time."""
 
     def __init__(self, context):
-        self._scratch, self._hub = context.scratch, MockHub(context.scratch)
-        cluster = idle_nodes(context, 2, config={**self._hub.config(), "objects": {"replicas": 2}})
+        self._scratch, self.hub = context.scratch, MockHub(context.scratch)
+        cluster = idle_nodes(context, 2, config={**self.hub.config(), "objects": {"replicas": 2}})
         self.node, self._peer = cluster.nodes
         self.disks = add_disks(context.scratch, self.node, size=256 * MIB)
         create_bucket(cluster.start().nodes)
 
     def pin(self, name, size):
-        repo = add_model(self._hub, f"org/{name}", 4, size)
+        repo = add_model(self.hub, f"org/{name}", 4, size)
         run(self.node, "warm", "--pin", f"hf:org/{name}")
         return lambda: hashes(repo) <= cached(self.node, "pinned") & cached(self.node)
 
     def mount(self, name, size, prefix=()):
-        repo, place = add_model(self._hub, f"org/{name}", 4, size), self._scratch.dir(name) + "/model"
+        repo, place = add_model(self.hub, f"org/{name}", 4, size), self._scratch.dir(name) + "/model"
         run(self.node, "mount", f"hf:org/{name}", place, prefix=prefix)
         return lambda: shows(place, repo)
 
@@ -54,16 +50,9 @@ class World:
         return self.mount(name, size, WITHOUT_RIGHT_TO_MOUNT)
 
     def read(self, name, size):
-        repo = add_model(self._hub, f"org/{name}", 4, size)
-
-        def check():
-            for path, file in repo.files().items():
-                body = http_get(file_url(self.node.huggingface, repo, path), timeout=60).body
-                expect_equal(hashlib.sha256(body).hexdigest(), file.sha256, f"a client's {path} of {name}")
-            return True
-
-        check()
-        return check
+        repo = add_model(self.hub, f"org/{name}", 4, size)
+        expect_served(self.node, repo)
+        return lambda: expect_served(self.node, repo) or True
 
     def put(self, name, size):
         contents = put_objects([self.node], [size] * 4, name)
@@ -100,8 +89,12 @@ def play(context, seed):
             # Until a peer has it, a publication is lost with its disk.
             chosen = verbs if fault in LOSSES else [*verbs, world.publish]
             names = {f"{verb.__name__}{turn}": verb for verb in generator.sample(chosen, len(chosen))}
-            running = {name: pool.submit(verb, name, generator.choice(SIZES)) for name, verb in names.items()}
-            time.sleep(generator.uniform(0, 0.8))  # not a wait: it chooses the moment of the fault
+            sizes = {name: generator.choice(SIZES) for name in names}
+            # The fault comes after a random part of the downloads from the Hub.
+            hub_bytes = sum(4 * size for name, size in sizes.items() if name.startswith(("pin", "mount", "link", "read")))
+            mark = world.hub.file_bytes() + generator.random() * hub_bytes
+            running = {name: pool.submit(verb, name, sizes[name]) for name, verb in names.items()}
+            wait_for(lambda mark=mark: world.hub.file_bytes() >= mark, 60, "the downloads advance", every=0.002)
             with getattr(disk, fault)():
                 for name, check in checks.items():
                     if name.startswith(("read", "put")):  # clients do not wait for a repair
