@@ -71,6 +71,7 @@ MIB, ALICE = 1 << 20, 1000
 WEIGHTS = {"model.gguf": os.urandom(2 * MIB), "llama/model.gguf": os.urandom(3 * MIB), "llama/params.json": b"{}"}
 CONFIGURATION = "/etc/waggle/waggle.yaml"
 K3S = "/var/lib/rancher/k3s/agent/etc/containerd"
+COMPARISON = TREE / "docs/reference/comparison.md"
 PARTS = 4  # cases that share the pages
 WITH_LOCAL_BUCKETS = {"remove-node.md", "local-buckets.md"}  # these get a third node
 # These only look, so they are repeated until the nodes have told each other what the page shows.
@@ -359,15 +360,15 @@ def _(_context):
     usage = subprocess.run([TREE / "dev", "help"], capture_output=True, text=True, check=True, timeout=10).stdout
     verbs = {"help", *re.findall(r"^  ([a-z][\w-]*)", usage, re.M)}
     steps = set(re.split(r"[|\n]", "\n".join(re.findall(r"^  kube (\S+)", usage, re.M))))
-    for page, path in pages().items():
+    for page, path in (pages() | {COMPARISON.name: COMPARISON}).items():
         for verb, step in re.findall(r"\./dev ([a-z][\w-]*)(?: ([a-z][\w-]*))?", path.read_text()):
             expect(verb in verbs and (verb != "kube" or step in steps), f"{page}: there is no ./dev {verb} {step}")
 
 
-@case("each row of coming-from.md names a test, and every test that is cited exists")
+@case("each row of comparison.md names a test, and every test that is cited exists")
 def _(_context):
     cited = [test for _, _, _, test in NOT_RUN if test]
-    tables = re.findall(r"^(\|.*)\n\|[-|]+\n((?:\|.*\n)+)", pages()["coming-from.md"].read_text(), re.M)
+    tables = re.findall(r"^(\|.*)\n\|[-|]+\n((?:\|.*\n)+)", COMPARISON.read_text(), re.M)
     expect(tables, "no table was found")
     for head, rows in tables:
         expect(head.endswith(" test |"), f"no column for the test: {head}")
