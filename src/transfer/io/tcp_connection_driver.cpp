@@ -281,11 +281,11 @@ bool TcpConnection::push(Write& write) {
 }
 
 bool TcpConnection::rest() {
-  const bool waits_for_turn = steady_now() < payload_at_;
+  const bool waits_for_turn = steady_now() < upload_turn_.next_at();
   if (!queue_->rest(id_, waits_for_turn ? std::nullopt : std::optional(run_bytes_max())))
     return false;
-  if (waits_for_turn && turn_.expiry() != steady(payload_at_)) {
-    turn_.expires_at(steady(payload_at_));
+  if (waits_for_turn && turn_.expiry() != steady(upload_turn_.next_at())) {
+    turn_.expires_at(steady(upload_turn_.next_at()));
     on_timer(turn_, [self = shared_from_this()](boost::system::error_code error) {
       if (!error) self->wake();
     });
@@ -304,12 +304,12 @@ std::size_t TcpConnection::unsent_bytes() {
 }
 
 void TcpConnection::seal_ahead() {
-  if (sealed_ || steady_now() < payload_at_) return;
+  if (sealed_ || steady_now() < upload_turn_.next_at()) return;
   auto run = queue_->take_run(id_, run_bytes_max());
   if (!run) return;
   const std::size_t bytes = run->bytes;
   Batch batch{.run = *std::move(run)};
-  if (bytes > 0) payload_at_ = shared_.config.upload->spend(steady_now(), bytes);
+  if (bytes > 0) upload_turn_.sent(bytes, shared_.config.upload->spend(steady_now(), bytes));
   batch.memory = loop_->batches.take([] {
     return std::make_unique_for_overwrite<std::byte[]>(position_record_bytes +
                                                        limits::session_write_batch_bytes);

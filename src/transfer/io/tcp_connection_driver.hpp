@@ -12,6 +12,7 @@
 #include "transfer/io/session_loop_driver.hpp"
 #include "transfer/io/socket_poll_driver.hpp"
 #include "transfer/io/unsent_limit.hpp"
+#include "transfer/io/upload_turn.hpp"
 #include "transfer/io/write_batch.hpp"
 #include "transfer/session/frame.hpp"
 #include "transfer/session/session_crypt.hpp"
@@ -120,7 +121,7 @@ class TcpConnection : public PolledSocket, public std::enable_shared_from_this<T
 
   SessionSealer sealer_;
   boost::asio::steady_timer turn_;  // to write payload
-  TimePoint payload_at_{};          // no payload is taken from the queue before
+  UploadTurn upload_turn_;
   WriteBatch batch_;
   UnsentLimit unsent_limit_;
   Bytes control_batch_;

@@ -16,6 +16,7 @@ unit_programs += {'transfer': {'sources': files(
   'claims/slow_wanters_test.cpp',
   'claims/wanter_table_test.cpp',
   'io/unsent_limit_test.cpp',
+  'io/upload_turn_test.cpp',
   'io/write_batch_test.cpp',
   'links/link_keeper_test.cpp',
   'multicast/cast_test.cpp',
