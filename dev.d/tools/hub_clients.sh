@@ -33,8 +33,9 @@ if [ "${1:-}" = frameworks ] && [ ! -e "$root/frameworks/ready" ]; then
   touch "$root/frameworks/ready"
 fi
 
+# The HTTP library of client 2 fails if HF_HUB_ETAG_TIMEOUT is very large.
 if [ ! -e "$root/model.ready" ]; then
-  HF_HUB_DISABLE_PROGRESS_BARS=1 HF_HOME=$root/home "$root/2/bin/python" - "$root/model" <<'PYTHON'
+  HF_HUB_DISABLE_PROGRESS_BARS=1 HF_HOME=$root/home "$root/0.36/bin/python" - "$root/model" <<'PYTHON'
 import sys
 import huggingface_hub
 huggingface_hub.snapshot_download("sentence-transformers/all-MiniLM-L6-v2", local_dir=sys.argv[1],
