@@ -20,25 +20,37 @@ std::uint64_t drain_figure(const nlohmann::ordered_json& reply, const char* name
   return reply.value(name, std::uint64_t{0});
 }
 
-std::string drained_amount(const nlohmann::ordered_json& reply) {
+std::string drained_versions(const nlohmann::ordered_json& reply) {
+  const std::uint64_t count = drain_figure(reply, "publications");
+  return count == 0 ? "" : fmt::format("{} pinned version{}", count, count == 1 ? "" : "s");
+}
+
+std::string drained_objects(const nlohmann::ordered_json& reply) {
   const std::uint64_t count = drain_figure(reply, "objects");
-  const std::uint64_t versions = drain_figure(reply, "publications");
-  std::string text;
-  if (versions > 0) text = fmt::format("{} pinned version{}", versions, versions == 1 ? "" : "s");
-  if (count == 0) return text;
-  return text + fmt::format("{}{} object{}, {}", text.empty() ? "" : " and ", count,
-                            count == 1 ? "" : "s", format_bytes(drain_figure(reply, "bytes")));
+  if (count == 0) return "";
+  return fmt::format("{} object{}, {}", count, count == 1 ? "" : "s",
+                     format_bytes(drain_figure(reply, "bytes")));
+}
+
+std::string drained_amount(const nlohmann::ordered_json& reply) {
+  const std::string versions = drained_versions(reply);
+  const std::string objects = drained_objects(reply);
+  return versions + (versions.empty() || objects.empty() ? "" : " and ") + objects;
 }
 
 /// The last reply, or nullopt if waggled stops answering.
 std::optional<nlohmann::ordered_json> follow_handover(const Options& options,
                                                       std::optional<nlohmann::ordered_json> reply) {
   Progress progress(options, "handing over");
-  for (bool has_told = options.json; reply && reply->value("state", "") == "running";) {
-    if (drain_figure(*reply, "objects_left") + drain_figure(*reply, "publications_left") > 0 &&
-        !std::exchange(has_told, true))
-      progress.say("handing over " + drained_amount(*reply) +
-                   "; this goes on until it ends or waggled stops");
+  // The versions go first, and the objects are counted only afterwards.
+  bool has_told_versions = options.json;
+  bool has_told_objects = options.json;
+  const char* ending = "; this goes on until it ends or waggled stops";
+  while (reply && reply->value("state", "") == "running") {
+    if (drain_figure(*reply, "publications_left") > 0 && !std::exchange(has_told_versions, true))
+      progress.say("handing over " + drained_versions(*reply) + std::exchange(ending, ""));
+    if (drain_figure(*reply, "objects_left") > 0 && !std::exchange(has_told_objects, true))
+      progress.say("handing over " + drained_objects(*reply) + std::exchange(ending, ""));
     const std::uint64_t objects = drain_figure(*reply, "objects");
     const std::uint64_t bytes = drain_figure(*reply, "bytes");
     progress.set_totals(bytes, objects, "objects");

@@ -96,7 +96,10 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   co_await deps_.core.waits().until(has_no_pinning_job);
   if (status->is_cancelled) co_return;
   const std::vector<SnapshotPtr> snapshots = pinned();
-  status->count = status->left_count = snapshots.size();
+  // A repeated drain only confirms the versions that it has handed over.
+  const auto is_new = [this](const SnapshotPtr& one) { return !handed_.contains(one->id()); };
+  status->count = snapshots.size();
+  status->left_count = static_cast<std::uint64_t>(std::ranges::count_if(snapshots, is_new));
   if (snapshots.empty()) co_return deps_.jobs.doubts().announce_drained();
   if (deps_.core.is_paused()) {
     status->problem =
@@ -110,8 +113,10 @@ asio::awaitable<void> PublicationHandover::run(DrainControl::PreludeStatus* stat
   std::string failures;
   for (const SnapshotPtr& snapshot : snapshots) {
     if (status->is_cancelled) co_return;
+    const bool was_left = is_new(snapshot);
     const std::string problem = co_await hand_over(snapshot, takers_of(*snapshot, answers));
-    if (problem.empty()) --status->left_count;
+    if (problem.empty() && was_left) --status->left_count;
+    if (!problem.empty() && !was_left) ++status->left_count;
     if (!problem.empty() && ++failure_count <= named_max)
       failures += (failures.empty() ? "" : ", ") + snapshot->pin.name + "@" +
                   key_digits_of(snapshot->version) + " (" + problem + ")";

@@ -23,7 +23,10 @@ constexpr std::size_t entries_per_step_max = 20'000;
 void Handover::begin() {
   if (status_.state == HandoverState::running) return;
   context_.set_retiring(true);
-  status_ = {HandoverState::running, table_.totals().held_objects, table_.totals().held_bytes};
+  // A repetition only confirms the result, so it keeps the totals.
+  const HandoverStatus earlier = status_.state == HandoverState::done ? status_ : HandoverStatus();
+  status_ = {HandoverState::running, earlier.objects + table_.totals().held_objects,
+             earlier.bytes + table_.totals().held_bytes};
   next_step_ = unhindered_at_ = context_.now();
   next_name_.emplace();
   send_failures_ = 0;
@@ -40,6 +43,8 @@ void Handover::cancel() {
 void Handover::advance(bool is_synced) {
   if (deadline() > context_.now()) return;
   next_step_ = context_.now() + handover_step_interval;
+  status_.objects = std::max(status_.objects, table_.totals().held_objects);
+  status_.bytes = std::max(status_.bytes, table_.totals().held_bytes);
   // A node that has lost its journal learns from the members that it has replicas.
   if (table_.entries().empty() && !holder_.is_committing() && (is_synced || roster_.size() == 1)) {
     status_.state = HandoverState::done;

@@ -128,6 +128,7 @@ objects::HandoverStatus DrainControl::status() const {
     return status;
   }
   if (is_in_prelude_ || !prelude_status_.problem.empty()) {
+    if (status.state == DrainState::failed) status = {};  // the counts of an earlier attempt
     status.state = is_in_prelude_ ? DrainState::running : DrainState::failed;
     status.problem = is_in_prelude_ ? "" : prelude_status_.problem;
   }

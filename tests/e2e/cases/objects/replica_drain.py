@@ -121,6 +121,20 @@ def _(context):
     run(node, "drain", "--cancel", "--stay", status=2)
 
 
+@case("a repeated drain reports the counts of the first one")
+def _(context):
+    *_, node = start_bucket(context, 3).nodes
+    put_objects([node], [5000] * 3)
+    with open(os.path.join(source := context.scratch.dir("source"), "file"), "w") as file:
+        file.write("content")
+    run(node, "publish", source, "waggle://run")
+    *told, result = run(node, "drain", "--stay").stderr.splitlines()
+    expect(result.startswith("handed over 1 pinned version and 3 objects"), result)
+    expect(all(line.removeprefix("waggle: handing over ").split(";")[0] in result for line in told), f"{told}")
+    expect_equal(run(node, "drain", "--stay").stderr.splitlines(), [result], "the second run")
+    expect_equal(run_json(node, "drain", "--stay")["objects"], 3, "the objects of the third run")
+
+
 @case("drain --cancel ends a running drain, whose command fails, and the daemon stays")
 def _(context):
     other, node = nodes = start_bucket(context, 2, ONE_REPLICA).nodes
