@@ -856,7 +856,7 @@ components:
         draining: { type: boolean }
         state: { type: string, enum: [none, running, done, failed], description: "done: the node may be removed; failed: it goes on as a member" }
         stay: { type: boolean }
-        objects: { type: integer, description: that the node held at the start }
+        objects: { type: integer, description: that the node held at the start; a repetition of a successful drain keeps the count }
         objects_left: { type: integer }
         bytes: { type: integer }
         bytes_left: { type: integer }
@@ -1120,6 +1120,12 @@ components:
             required: [name, bytes, self]
             properties: { name: { type: string }, bytes: { type: integer }, self: { type: boolean } }
         holder_count: { type: integer }
+        bypassed:
+          type: object
+          nullable: true
+          description: the blobs that this node has only through containerd's store, and has no record of fetching or serving; null if there are none
+          required: [blob_count, bytes, message]
+          properties: { blob_count: { type: integer }, bytes: { type: integer }, message: { type: string } }
         parts:
           type: array
           maxItems: 1000

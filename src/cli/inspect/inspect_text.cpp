@@ -91,6 +91,9 @@ std::string format_explanation(const InspectJson& explanation, double now) {
   }
   rows.push_back({"size", size});
   rows.push_back({"held by", holders_text(explanation)});
+  if (const InspectJson bypassed = explanation.value("bypassed", InspectJson());
+      bypassed.is_object())
+    rows.push_back({"bypassed", bypassed.value("message", "")});
   rows.push_back({"now", explanation.at("request").value("message", "")});
   std::size_t number = 0;
   for (const InspectJson& step : explanation.value("plan", InspectJson::array())) {

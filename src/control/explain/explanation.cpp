@@ -139,6 +139,30 @@ ExplainJson part_json(const ExplainedPart& part) {
           {"holder_count", part.peers.size() + (part.is_here ? 1U : 0U)}};
 }
 
+/// Manifests do not count: a lookup of the tag, also that of `waggle explain`, may fetch them.
+ExplainJson bypass_json(const Explanation& explanation) {
+  std::size_t blob_count = 0;
+  std::size_t count = 0;
+  std::uint64_t bytes = 0;
+  for (const ExplainedPart& part : explanation.parts) {
+    if (explanation.kind == ExplainedKind::image && part.name == "manifest") continue;
+    ++blob_count;
+    if (!part.has_bypassed) continue;
+    ++count;
+    bytes += part.size.value_or(0);
+  }
+  if (count == 0) return nullptr;
+  const std::string subject = count == blob_count
+                                  ? "this content"
+                                  : std::to_string(count) + " of " + std::to_string(blob_count) +
+                                        " blobs (" + format_bytes(bytes) + ")";
+  return {{"blob_count", count},
+          {"bytes", bytes},
+          {"message", "waggle did not serve " + subject + "; this node has " +
+                          (count == blob_count || count == 1 ? "it" : "them") +
+                          " only through containerd's store"}};
+}
+
 void add_sizes(ExplainJson& out, const Explanation& explanation) {
   std::uint64_t here = 0;
   std::uint64_t at_peers = 0;
@@ -224,6 +248,7 @@ std::string explanation_json(const Explanation& explanation) {
   }
   out["holders"] = std::exchange(listed, ExplainJson::array());
   out["holder_count"] = holders.size();
+  out["bypassed"] = bypass_json(explanation);
   for (const ExplainedPart& part : explanation.parts) {
     if (listed.size() == Explanation::parts_listed_max) break;
     listed.push_back(part_json(part));

@@ -23,6 +23,8 @@ struct ExplainedPart {
   bool is_here = false;
   std::uint64_t have_bytes = 0;  ///< on this node, also of an unfinished download
   std::vector<NodeId> peers{};   ///< that hold all of it
+  /// It is here only in containerd's store, and this node has neither fetched nor served it.
+  bool has_bypassed = false;
 };
 
 /// Why upstream would not deliver.

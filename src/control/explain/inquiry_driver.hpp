@@ -8,6 +8,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/spawn_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
 #include "node/activity/activity.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
@@ -159,11 +160,24 @@ class Inquiry {
   }
 
  private:
+  /// Stays true after waggle has dropped its copy in favour of containerd's. The provenance
+  /// outlasts a restart; the name also covers reads that leave no provenance.
+  [[nodiscard]] bool has_handled(const Digest& digest) const {
+    if (content().provenance().has_record(digest)) return true;
+    const Activity& activity = content().activity();
+    const Failure* failure = activity.failures().last_of(digest);
+    return !activity.names().find(digest).empty() &&
+           (failure == nullptr || failure->kind == Failure::Kind::passed_through);
+  }
+
   void locate(ExplainedPart& part, const Digest& digest) {
     Distributor& distributor = deps_.core.distributor();
     part.peers = distributor.holders_of(digest);
     const auto size_here = distributor.inventory().size_here(digest);
     part.is_here = size_here && distributor.inventory().disk().is_readable();
+    part.has_bypassed = distributor.inventory().other_store().contains(digest) &&
+                        distributor.inventory().catalog().find_blob(digest) == nullptr &&
+                        !has_handled(digest);
     if (!part.size) part.size = size_here ? size_here : distributor.gossip().content_size(digest);
     for (const auto& [key, copy] : distributor.inventory().catalog().copies_of(digest)) {
       if (part.is_here) break;

@@ -33,6 +33,10 @@ class ProvenanceStore {
 
   /// Empty if nothing is known. Valid until the next change. Does no I/O.
   [[nodiscard]] const Provenance& of(const Digest& digest) const;
+  /// False if of() only infers its answer, as for a blob that containerd has pulled by itself.
+  [[nodiscard]] bool has_record(const Digest& digest) const {
+    return table_.find(digest) != nullptr;
+  }
   void add(const Digest& digest, const Supplier& supplier);
   /// The place has delivered the blob, under the present settings.
   void add(const Digest& digest, content::Supply supply);

@@ -7,6 +7,7 @@ import shutil
 import urllib.request
 
 from harness.clients.basic import HOST, Containerd, http_get, http_pull
+from harness.operations.commands import restart, run, run_json
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal, long_case
 from harness.runner.process import wait_for
@@ -67,6 +68,39 @@ def _(context):
         file.write(content)
     os.rename(f"{store}/ingested", f"{store}/blobs/sha256/{name}")
     wait_for(lambda: os.path.exists(f"{node.config['node']['data_dir']}/midstates/{name}"), 20, "the sidecar")
+
+
+@case("explain tells a pull that bypassed waggle from one whose copy waggle has dropped, also after a restart")
+def _(context):
+    registry = context.registry()
+    image = context.image(registry, 2 * MIB, MIB)
+    name = f"{HOST}/{image.repo}:v1"
+    cluster = context.idle_cluster(registry, 2)
+    for node in cluster.nodes:
+        os.makedirs(f"{node.home}/content/blobs/sha256")
+        node.change_config({"cache": {"containerd": {"content_store": f"{node.home}/content", "own_copy": "10ms"}}})
+    bypassed, served = nodes = cluster.start().nodes
+
+    def ingest(node, blobs):
+        for blob in blobs:
+            shutil.copy(blob.path, f"{node.home}/content/ingested")
+            os.rename(f"{node.home}/content/ingested", f"{node.home}/content/blobs/sha256/{blob.digest[7:]}")
+        wait_for(lambda: all(stores(node, blob.digest) == ["containerd"] for blob in blobs), 60, "only containerd has them")
+
+    ingest(bypassed, [image.manifest, image.biggest])
+    expect(f"did not serve 1 of {len(image.blobs)} blobs" in (said := run(bypassed, "explain", name).stdout), said)
+    ingest(bypassed, [blob for blob in image.blobs if blob is not image.biggest])
+    wait_for(lambda: all((served.api(f"blobs/{blob.digest}") or {}).get("holders") for blob in image.blobs), 20, "the holder")
+    http_pull(served.mirror, image)
+    for blob in image.blobs:
+        wait_for(lambda blob=blob: stores(served, blob.digest) == ["waggle"], 20, "waggle has stored it")
+    ingest(served, [image.manifest, *image.blobs])
+    for is_restarted in (False, True):
+        if is_restarted:
+            restart(nodes)
+        for what in (name, image.biggest.digest):
+            expect("waggle did not serve this content" in (said := run(bypassed, "explain", what).stdout), said)
+            expect_equal(run_json(served, "explain", what)["bypassed"], None, f"{what} (restarted: {is_restarted})")
 
 
 def written_bytes(node):
