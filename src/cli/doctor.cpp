@@ -60,7 +60,7 @@ std::vector<Finding> see_node(const Options& options, const DoctorOptions& docto
   std::vector<Finding> findings;
   const auto status = ask_daemon(options, "/api/v1/status", daemon_status_timeout, findings);
   if (!status) {
-    check_configuration(doctor.config, findings);
+    check_configuration(doctor, findings);
     check_registries(doctor.registries_config, false, findings);
     return findings;
   }

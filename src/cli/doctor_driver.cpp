@@ -5,6 +5,7 @@
 #include "base/endpoint.hpp"
 #include "base/files/json_document.hpp"
 #include "base/files/toml_document.hpp"
+#include "base/io/descriptor_driver.hpp"
 #include "cli/proxy_variables.hpp"
 #include "cli/runtimes/apptainer_logins_driver.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
@@ -18,9 +19,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
+#include <ranges>
+#include <string_view>
+
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 namespace waggle::cli {
 namespace {
@@ -145,6 +155,121 @@ std::string askable(const std::string& listener) {
   if (!endpoint || !endpoint->is_unspecified()) return listener;
   const auto port = std::to_string(endpoint->port);
   return "127.0.0.1:" + port;
+}
+
+struct ServiceUser {
+  uid_t id = 0;
+  gid_t group = 0;
+  std::vector<gid_t> groups;
+};
+
+std::optional<ServiceUser> find_service_user(const std::string& name) {
+  constexpr int groups_max = 65'536;  // Linux's NGROUPS_MAX
+  std::array<char, 16'384> strings{};
+  passwd entry{};
+  passwd* found = nullptr;
+  ::getpwnam_r(name.c_str(), &entry, strings.data(), strings.size(), &found);
+  if (found == nullptr) return std::nullopt;
+  ServiceUser user{entry.pw_uid, entry.pw_gid, std::vector<gid_t>(groups_max)};
+  int count = groups_max;
+  if (::getgrouplist(name.c_str(), user.group, user.groups.data(), &count) < 0) count = 0;
+  user.groups.resize(static_cast<std::size_t>(count));
+  return user;
+}
+
+/// Its number if it has no name.
+std::string group_name(gid_t id) {
+  std::array<char, 16'384> strings{};
+  group entry{};
+  group* found = nullptr;
+  ::getgrgid_r(id, &entry, strings.data(), strings.size(), &found);
+  return found != nullptr ? entry.gr_name : std::to_string(id);
+}
+
+struct ConfigCheck {
+  bool has_run = false;
+  bool is_ok = false;
+  std::string output{};
+};
+
+/// Runs `waggled --check`. @param user  null: the caller. Another one sees only WAGGLE_* variables
+ConfigCheck run_config_check(const std::string& config_file, const ServiceUser* user) {
+  constexpr int not_run_status = 127;
+  std::error_code error;
+  const fs::path beside = fs::read_symlink("/proc/self/exe", error).parent_path() / "waggled";
+  // Opened here, because the user may have no access to the program's directory.
+  const Descriptor program(::open(beside.c_str(), O_PATH | O_CLOEXEC));
+  std::array<std::string, 4> words{"waggled", "--config", config_file, "--check"};
+  std::array<char*, 5> arguments{words[0].data(), words[1].data(), words[2].data(),
+                                 words[3].data()};
+  std::vector<char*> variables;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    if (user == nullptr || std::string_view(*variable).starts_with("WAGGLE_"))
+      variables.push_back(*variable);
+  }
+  variables.push_back(nullptr);
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {};
+  const Descriptor reading(ends[0]);
+  Descriptor writing(ends[1]);
+  const pid_t child = ::fork();
+  if (child < 0) return {};
+  if (child == 0) {
+    ::dup2(writing.get(), STDOUT_FILENO);
+    ::dup2(writing.get(), STDERR_FILENO);
+    // Another user's process must not reach root's terminal.
+    if (user != nullptr &&
+        (::setsid() < 0 || ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO) < 0 ||
+         ::setgroups(user->groups.size(), user->groups.data()) != 0 || ::setgid(user->group) != 0 ||
+         ::setuid(user->id) != 0))
+      ::_exit(not_run_status);
+    if (program.is_open()) ::fexecve(program.get(), arguments.data(), variables.data());
+    ::execvpe(arguments[0], arguments.data(), variables.data());
+    ::_exit(not_run_status);
+  }
+  writing.reset();
+  std::string output;
+  std::array<char, 512> piece{};
+  for (;;) {
+    const ssize_t count = ::read(reading.get(), piece.data(), piece.size());
+    if (count == 0 || (count < 0 && errno != EINTR)) break;
+    if (count > 0) output.append(piece.data(), static_cast<std::size_t>(count));
+  }
+  while (output.ends_with('\n')) output.pop_back();
+  int status = 0;
+  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  }
+  return {!WIFEXITED(status) || WEXITSTATUS(status) != not_run_status, status == 0, output};
+}
+
+/// Reports what `waggled --check` tells waggled's user, and has not told root.
+void check_as_service_user(const DoctorOptions& options, const ConfigCheck& as_root,
+                           std::vector<Finding>& out) {
+  const bool is_named = !options.user.empty();
+  if (!is_named && options.config != DoctorOptions().config) return;
+  const std::string name = is_named ? options.user : "waggle";
+  const auto user = find_service_user(name);
+  if (user ? user->id == ::geteuid() : !is_named) return;
+  const ConfigCheck check = user ? run_config_check(options.config, &*user) : ConfigCheck();
+  if (!user || !check.has_run) {
+    if (is_named || ::geteuid() == 0) {
+      out.push_back({"warn", "config", "cannot run `waggled --check` as the user " + name,
+                     "run `waggle doctor` as root, and give --user the user of waggled"});
+    }
+    return;
+  }
+  for (const auto part : std::views::split(check.output, '\n')) {
+    std::string_view line(part.begin(), part.end());
+    if (as_root.output.contains(line)) continue;
+    if (line.starts_with("waggled: ")) line.remove_prefix(line.find(' ') + 1);
+    const bool is_warning = check.is_ok || line.starts_with("warning: ");
+    out.push_back(
+        {is_warning ? "warn" : "fail", line.contains("cluster.key_files") ? "key" : "config",
+         fmt::format("as waggled's user {}: {}", name, line),
+         fmt::format("give that user access to the path and the directories above it; for a file, "
+                     "run `chown root:{} FILE` and `chmod 640 FILE`",
+                     group_name(user->group))});
+  }
 }
 
 }  // namespace
@@ -340,26 +465,21 @@ void check_listeners(const std::vector<std::string>& listeners, std::vector<Find
   if (!proven.empty()) out.push_back({"ok", "ports", "waggled answers at " + proven, ""});
 }
 
-void check_configuration(const std::string& config_file, std::vector<Finding>& out) {
-  std::error_code error;
-  const fs::path beside = fs::read_symlink("/proc/self/exe", error).parent_path() / "waggled";
-  const std::string program = fs::exists(beside, error) ? beside.string() : "waggled";
-  std::string quoted = "'";
-  for (const char c : config_file) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  const std::string command = "'" + program + "' --config " + quoted + "' --check 2>&1";
-  // The user's own argument, quoted, in the user's own shell.
-  FILE* pipe = ::popen(command.c_str(), "r");  // NOLINT(cert-env33-c)
-  if (pipe == nullptr) return;
-  std::string said;
-  std::array<char, 512> piece{};
-  while (std::fgets(piece.data(), piece.size(), pipe) != nullptr) said += piece.data();
-  const int status = ::pclose(pipe);
-  while (said.ends_with('\n')) said.pop_back();
-  if (status == 0) {
-    out.push_back({"ok", "config", said.substr(said.rfind('\n') + 1), ""});
-  } else {
-    out.push_back({"fail", "config", said, "correct " + config_file + "; see waggle.yaml(5)"});
+void check_configuration(const DoctorOptions& options, std::vector<Finding>& out) {
+  const ConfigCheck check = run_config_check(options.config, nullptr);
+  const std::size_t before = out.size();
+  if (!check.has_run) {
+    out.push_back({"fail", "config", "cannot run `waggled --check`",
+                   "install waggled beside waggle, or add its directory to PATH"});
+    return;
   }
+  if (!check.is_ok) {
+    out.push_back(
+        {"fail", "config", check.output, "correct " + options.config + "; see waggle.yaml(5)"});
+  }
+  check_as_service_user(options, check, out);
+  if (out.size() == before)
+    out.push_back({"ok", "config", check.output.substr(check.output.rfind('\n') + 1), ""});
 }
 
 }  // namespace waggle::cli

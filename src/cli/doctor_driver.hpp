@@ -60,7 +60,8 @@ void check_tainted(const nlohmann::ordered_json& tainted, const std::string& roo
 /// Whether /livez of each listener (host:port) echoes a nonce.
 void check_listeners(const std::vector<std::string>& listeners, std::vector<Finding>& out);
 
-/// What `waggled --check` says of the configuration, for a daemon that does not answer.
-void check_configuration(const std::string& config_file, std::vector<Finding>& out);
+/// What `waggled --check` says of the configuration, for a daemon that does not answer. Root
+/// can read every file, so it repeats the check as waggled's user.
+void check_configuration(const DoctorOptions& options, std::vector<Finding>& out);
 
 }  // namespace waggle::cli

@@ -26,6 +26,7 @@ struct Options {
 /// Where `waggle doctor` looks beside the daemon.
 struct DoctorOptions {
   std::string config = "/etc/waggle/waggle.yaml";  ///< read when the daemon does not answer
+  std::string user;  ///< waggled's; empty: `waggle` for the default `config`
   std::string containerd_config = "/etc/containerd/config.toml";
   std::string containerd_root;     ///< empty: what containerd's configuration says
   std::string containerd_release;  ///< empty: detected

@@ -343,6 +343,9 @@ void add_registries(CLI::App& app, const Options& options, RegistriesOptions& re
 void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, int& code) {
   auto* verb = app.add_subcommand("doctor", "find problems on this node and say how to fix them");
   add_path(*verb, "--config", doctor.config, "waggled's configuration file");
+  verb->add_option("--user", doctor.user,
+                   "waggled's user, whose access to files root checks if waggled is down "
+                   "(default: waggle, unless --config names another file)");
   add_path(*verb, "--containerd-config", doctor.containerd_config, "containerd's config.toml");
   add_path(*verb, "--containerd-root", doctor.containerd_root,
            "containerd's root directory (default: as its configuration says)");

@@ -34,7 +34,14 @@ void check_config(const DoctorFacts& facts, Findings& out) {
 void check_keys(const DoctorFacts& facts, Findings& out) {
   for (const auto& key : facts.keys) {
     const std::string subject = "key file " + key.path;
-    if (!key.problem.empty()) {
+    if (key.is_denied) {
+      out.push_back({Level::fail, "key",
+                     subject + " cannot be read by waggled's user (uid " +
+                         std::to_string(facts.user_id) + ")",
+                     "give it the owner root, waggled's group and the mode 0640; with the "
+                     "packages, `chown root:waggle " +
+                         key.path + "` and `chmod 640 " + key.path + "`"});
+    } else if (!key.problem.empty()) {
       out.push_back({Level::fail, "key", subject + " cannot be used: " + key.problem,
                      "copy the cluster's key there; for a new cluster, run `waggle keygen " +
                          key.path + "`"});
@@ -42,7 +49,9 @@ void check_keys(const DoctorFacts& facts, Findings& out) {
       out.push_back({Level::fail, "key",
                      subject + " has mode " + octal(key.mode) +
                          ", so other users can read or replace the cluster key",
-                     "run `chmod 600 " + key.path + "`; if others could read it, rotate the key"});
+                     "run `chmod 600 " + key.path +
+                         "`, or 640 if waggled reads it through its group; if others could read "
+                         "it, rotate the key"});
     } else {
       out.push_back({Level::ok, "key", subject + " is valid and has mode " + octal(key.mode), ""});
     }

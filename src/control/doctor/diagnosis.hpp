@@ -20,8 +20,9 @@ struct DoctorFacts {
 
   struct KeyFile {
     std::string path;
-    std::string problem;  ///< why it cannot be used; empty when it can
-    unsigned mode = 0;    ///< permission bits
+    std::string problem;     ///< why it cannot be used; empty when it can
+    unsigned mode = 0;       ///< permission bits
+    bool is_denied = false;  ///< the daemon's user may not read it
   };
   std::vector<KeyFile> keys;
 
@@ -190,6 +191,9 @@ struct DoctorFacts {
     bool lacks_credentials = false;
     bool is_anonymous = false;
     std::string credentials_doubt{};  ///< what is visibly wrong with them, and what to do
+    bool is_unsigned = false;         ///< requests carry no credentials
+    std::string virtual_host{};       ///< BUCKET.HOST, which the node may try by itself
+    bool is_virtual = false;          ///< the configuration sends requests there
   };
   std::vector<Bucket> buckets;
 };

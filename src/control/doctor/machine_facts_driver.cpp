@@ -40,6 +40,7 @@ ops::DoctorFacts::KeyFile inspect_key_file(const std::string& file) {
   if (exists) key.mode = status.st_mode & 07777U;
   if (exists && S_ISFIFO(status.st_mode)) return key;  // a second read would block the daemon
   if (const auto read = read_key_file(file); !read) key.problem = read.error().reason;
+  key.is_denied = ::access(file.c_str(), R_OK) != 0 && errno == EACCES;
   return key;
 }
 

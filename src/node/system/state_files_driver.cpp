@@ -148,10 +148,10 @@ KeyRing load_keys(const std::vector<std::string>& files, const std::string& plac
     const auto key = read_key_file(file);
     if (!key) {
       // deploy/first-start.sh takes the file's name from the first form.
-      const std::string advice =
-          ::access(file.c_str(), F_OK) != 0 && errno == ENOENT
-              ? " (make one with: waggle keygen " + file + ")"
-              : " (copy the cluster's key there, or make one with `waggle keygen`)";
+      const int error = ::faccessat(AT_FDCWD, file.c_str(), R_OK, AT_EACCESS) != 0 ? errno : 0;
+      std::string advice = " (copy the cluster's key there, or make one with `waggle keygen`)";
+      if (error == ENOENT) advice = " (make one with: waggle keygen " + file + ")";
+      if (error == EACCES) advice = " (waggled's user must be able to read it)";
       throw StartError(2, where + ": " + key.error().reason + advice);
     }
     if (!keys.empty() && keys.front().name() == key->name()) {

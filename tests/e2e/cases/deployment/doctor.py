@@ -10,7 +10,8 @@ from harness.clients.basic import Containerd, http_get
 from harness.mocks.store import Store
 from harness.network.namespace import enter_private_network
 from harness.nodes.cluster import program
-from harness.operations.doctor import containerd_files, doctor
+from harness.operations.doctor import containerd_files, doctor, expect_diagnosis
+from harness.operations.trees import open_to_users
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import clean_environment, wait_for
@@ -57,6 +58,25 @@ def _(context):
     with open(node.config_path, "a") as file:
         file.write("mirorr: {}\n")
     expect_finding(doctor(context, node)[1], "config", "fail", "mirorr", "a wrong key")
+
+
+@case("root is told which files the user of a stopped waggled cannot read")
+def _(context):
+    cluster = context.idle_cluster(NoRegistry, 1)
+    [node] = cluster.nodes
+    open_to_users(context.scratch, [node])
+    token = f"{node.home}/token"
+    with open(token, "w") as file:
+        file.write("hf_token")
+    node.change_config({"huggingface": {"token_file": token}})
+    subprocess.run(["chown", "-R", "nobody", context.scratch.path], check=True)
+    expect_equal(sorted(doctor(context, node, "--user", "nobody")[1]), ["daemon"], "findings while all is readable")
+    for path, check, level in ((token, "config", "warn"), (cluster.key_file, "key", "fail")):
+        os.chown(path, 0, 0)
+        os.chmod(path, 0o600)
+        expect_diagnosis(doctor(context, node, "--user", "nobody")[1], check, level,
+                         ["user nobody", path, "Permission denied"], ["chown root:", "chmod 640"])
+    expect_finding(doctor(context, node, "--user", "no-such-user")[1], "config", "warn", "--user", "an unknown user")
 
 
 @case("key mode, full disk, unreachable and pausing registries, a clock that is off, a hint that is gone")
