@@ -2,7 +2,10 @@
 #include "control/doctor/probe_plan.hpp"
 
 #include "control/reports/status_views.hpp"
+#include "http/url.hpp"
 #include "node/settings/core_config.hpp"
+
+#include <algorithm>
 
 namespace waggle::node {
 namespace {
@@ -27,6 +30,20 @@ void plan_members(const std::vector<gossip::Member>& members, ProbePlan& plan) {
   plan.members.insert(plan.members.end(), silent.begin(), silent.end());
 }
 
+/// True if this entry of upstream.registries only sets the trust for a bucket's store or the Hub.
+bool is_entry_of_other_server(const Config& config, const std::string& name) {
+  const auto is_at_name = [&name](const std::string& endpoint) {
+    const auto url = mirror::Url::parse(endpoint);
+    return url && url->origin.host_header() == name;
+  };
+  const auto& entry = config.upstream.registries.at(name);
+  if (!entry.endpoint.empty() || !entry.username.empty()) return false;
+  return is_at_name(config.huggingface.endpoint) ||
+         std::ranges::any_of(config.objects.buckets, [&](const auto& bucket) {
+           return is_at_name(bucket.second.endpoint);
+         });
+}
+
 }  // namespace
 
 ProbePlan plan_probes(const Config& running, const Config& latest,
@@ -41,7 +58,10 @@ ProbePlan plan_probes(const Config& running, const Config& latest,
         {hint.text, is_name ? hint.host : hint.endpoint.address_string(), hint.endpoint.port});
   }
   plan_members(members, plan);
-  for (const auto& [name, registry] : latest.upstream.registries) plan.registries.push_back(name);
+  for (const auto& [name, registry] : latest.upstream.registries) {
+    if (name == running.mirror.default_registry || !is_entry_of_other_server(latest, name))
+      plan.registries.push_back(name);
+  }
   if (!latest.upstream.registries.contains(running.mirror.default_registry))
     plan.registries.push_back(running.mirror.default_registry);
   return plan;

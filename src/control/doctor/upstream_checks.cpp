@@ -134,6 +134,14 @@ Finding judge_bucket(const DoctorFacts::Bucket& bucket) {
             "if the bucket is not public, remove " + key +
                 ".anonymous; if only its objects are, read them by their keys"};
   }
+  if (is_refused && bucket.is_unsigned) {
+    // The objects may be public although the listing is not.
+    return {refuses_key(bucket) ? Level::fail : Level::warn, "buckets",
+            subject + " refuses a listing (" + bucket.error_code +
+                "), and no credentials are configured for it",
+            "set " + key + ".credentials_file or instance_role; if the objects are public, set " +
+                key + ".anonymous"};
+  }
   if (is_refused && !bucket.credentials_doubt.empty()) {
     return {Level::fail, "buckets",
             subject + " refuses this node's credentials (" + bucket.error_code +

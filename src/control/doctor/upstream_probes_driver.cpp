@@ -75,13 +75,47 @@ asio::awaitable<void> await_bucket(std::shared_ptr<Examination> examination, std
     fact.error_code = error->code.substr(0, store_error_code_bytes_max);
 }
 
-/// Gives an unanswered probe the upstream client's more exact cause. False if `failure` is not its.
-bool explain_login(ops::DoctorFacts::Login& login, const mirror::UpstreamFailure& failure) {
-  const auto url = mirror::Url::parse(login.endpoint);
-  if (login.status != 0 || !url || url->origin.host_header() != failure.registry) return false;
+std::string probed_host(const std::string& endpoint) {
+  const auto url = mirror::Url::parse(endpoint);
+  return url ? url->origin.host_header() : "";
+}
+
+/// UpstreamFailure::remedy() for a server that is not a registry.
+std::string server_remedy(const mirror::UpstreamFailure& failure, const std::string& host) {
+  using Kind = mirror::UpstreamFailure::Kind;
+  if (failure.kind == Kind::unreachable)
+    return "check DNS, the proxy settings and the firewall for waggled, and the server itself";
+  if (failure.kind != Kind::certificate) return failure.remedy();
+  return "set ca_file for " + host +
+         " in upstream.registries, which holds the CAs of all servers; if the server has no TLS, "
+         "begin its endpoint with http://";
+}
+
+/// Gives an unanswered probe the upstream client's more exact cause.
+void explain_login(ops::DoctorFacts::Login& login, const mirror::UpstreamFailure& failure) {
+  if (login.status != 0) return;
   login.problem = failure.cause;
-  if (failure.kind != mirror::UpstreamFailure::Kind::unreachable) login.to_do = failure.remedy();
-  return true;
+  if (failure.kind != mirror::UpstreamFailure::Kind::unreachable)
+    login.to_do = server_remedy(failure, probed_host(login.endpoint));
+}
+
+/// True if `failure` is about the Hub or a bucket's store, whose probes then speak for it.
+bool explain_logins(ops::DoctorFacts& facts, const mirror::UpstreamFailure& failure) {
+  bool is_theirs = false;
+  const auto explain = [&](ops::DoctorFacts::Login& login, const std::string& host) {
+    if (host != failure.registry) return;
+    explain_login(login, failure);
+    // A policy failure may be about the target of a redirect, which no probe follows.
+    is_theirs |= login.status == 0 || failure.kind != mirror::UpstreamFailure::Kind::policy;
+  };
+  if (facts.hub) explain(*facts.hub, probed_host(facts.hub->endpoint));
+  for (ops::DoctorFacts::Bucket& bucket : facts.buckets) {
+    explain(bucket.listing,
+            bucket.is_virtual ? bucket.virtual_host : probed_host(bucket.listing.endpoint));
+    // After a refusal the node tries that host, which most stores do not have.
+    is_theirs |= !bucket.is_virtual && bucket.virtual_host == failure.registry;
+  }
+  return is_theirs;
 }
 
 }  // namespace
@@ -150,7 +184,10 @@ void UpstreamProbes::probe_bucket(mirror::s3::BackingStore& store) {
                      {},
                      false,
                      config.is_anonymous,
-                     store.credentials_doubt()});
+                     store.credentials_doubt(),
+                     store.is_unsigned(),
+                     config.bucket + "." + probed_host(config.endpoint),
+                     config.addressing == mirror::s3::Addressing::virtual_hosted});
   // A listing, because the response to HEAD has no error code.
   auto request = store.request("GET", "", {{"list-type", "2"}, {"max-keys", "1"}}, {}, {});
   examination_->start(await_bucket(examination_, buckets.size() - 1, keep(std::move(request))));
@@ -161,18 +198,19 @@ void UpstreamProbes::add_failure(const mirror::UpstreamFailure& failure) {
   ops::DoctorFacts& facts = examination_->facts();
   const bool is_serious = failure.kind == Kind::certificate || failure.kind == Kind::proxy ||
                           failure.kind == Kind::credential_refused;
+  std::string remedy = failure.remedy();
   if (failure.repository.empty()) {  // it comes from a probe, or from a request for a URL
-    bool is_reported = facts.hub && explain_login(*facts.hub, failure);
-    for (auto& bucket : facts.buckets) is_reported |= explain_login(bucket.listing, failure);
+    bool is_reported = explain_logins(facts, failure);
     const auto probed =
         std::ranges::find(facts.registries, failure.registry, &ops::DoctorFacts::Registry::name);
     if (probed != facts.registries.end()) is_reported = !is_serious;
     if (is_reported) return;
     if (docker_registries_.contains(failure.registry) && failure.kind != Kind::credential_refused)
       return;
+    if (probed == facts.registries.end()) remedy = server_remedy(failure, failure.registry);
   }
   facts.upstream_failures.push_back(
-      {failure.registry, failure.description(), failure.remedy(), is_serious});
+      {failure.registry, failure.description(), std::move(remedy), is_serious});
 }
 
 void UpstreamProbes::finish() {

@@ -23,8 +23,9 @@ using Opened = std::variant<OpenObject, Error>;
 
 constexpr std::string_view not_shareable = "NotShareable";
 
-/// @param server  as users know it
-Error resolution_error(const Resolution& resolution, const std::string& server) {
+/// @param server  as users know it  @param store  null for a URL
+Error resolution_error(const Resolution& resolution, const std::string& server,
+                       const BackingStore* store) {
   const unsigned status = resolution.status;
   if (!resolution.error || status == 416)
     return {502, std::string(not_shareable), server + " tells no size or no strong ETag."};
@@ -47,8 +48,13 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
   const std::string code = described.substr(0, described.find(':'));
   const std::string text =
       server + " answered " + std::to_string(status) + (code.empty() ? "" : " " + code);
-  if (status == 401 || status == 403)
-    return {403, "AccessDenied", text + "; check the credentials and their permissions."};
+  if (status == 401 || status == 403) {
+    const std::string advice =
+        store != nullptr && store->is_unsigned()
+            ? unsigned_advice(store->config().name, store->config().is_anonymous)
+            : "check the credentials and their permissions";
+    return {403, "AccessDenied", text + "; " + advice + "."};
+  }
   if (status == 429 || status == 503)
     return {503, "SlowDown", text + "; try again later.", {}, true};
   if (status >= 400 && status < 500) return {status, code.empty() ? "InvalidRequest" : code, text};
@@ -84,9 +90,11 @@ asio::awaitable<Resolution> ask_again(SharedObjects* shared,
   co_return asked;
 }
 
+/// @param bucket  empty for a URL
 asio::awaitable<Opened> open_source(SharedObjects* shared,
                                     std::shared_ptr<const ObjectSource> source,
                                     std::optional<RangeSpec> wanted, std::string server,
+                                    const BackingStores* stores, std::string bucket,
                                     ReadPurpose purpose, std::string listed_etag) {
   const ReadIntent intent{wanted, purpose == ReadPurpose::pack};
   Resolution resolution = co_await shared->versions().resolve(source, intent);
@@ -100,7 +108,11 @@ asio::awaitable<Opened> open_source(SharedObjects* shared,
                                resolution.known && !resolution.known->version.are_checksums_told();
   if (is_other || lacks_checksums)
     resolution = co_await ask_again(shared, source, std::move(resolution));
-  if (!resolution.known) co_return resolution_error(resolution, server);
+  if (!resolution.known) {
+    const auto store = stores->find(bucket);  // a reload may have removed it
+    co_return resolution_error(resolution, server,
+                               store == stores->end() ? nullptr : store->second.get());
+  }
   if (purpose == ReadPurpose::keep && is_cached) {
     const SourcedVersion object{source, resolution.known, resolution.excerpt};
     co_await shared->unpack(object);
@@ -376,7 +388,7 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
       resolution = co_await ask_again(&shared_, source, std::move(resolution));
     if (!resolution.known) {
       if (!resolution.is_stale && has_special_error(request, resolution)) co_return Bypass{};
-      Error error = resolution_error(resolution, store->config().endpoint);
+      Error error = resolution_error(resolution, store->config().endpoint, &*store);
       if (error.code == not_shareable)
         co_return Bypass{"the store sends no size or no strong ETag"};
       bool is_absent = false;
@@ -421,7 +433,7 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
   if (const auto store = stores_.find(name.bucket); store != stores_.end()) {
     auto source = store_source(shared_, *store->second, {name.key}, purpose);
     co_return co_await open_source(&shared_, std::move(source), first_byte,
-                                   store->second->config().endpoint, purpose,
+                                   store->second->config().endpoint, &stores_, name.bucket, purpose,
                                    std::move(listed_etag));
   }
   if (!table_.is_synced()) co_return table_unsynced();
@@ -436,7 +448,7 @@ asio::awaitable<Opened> ObjectReads::open_url(std::string url,
   auto source = shared_.counted(url_sources_(url));
   std::string shown = source->label.name;
   co_return co_await open_source(&shared_, std::move(source), first_byte, std::move(shown),
-                                 ReadPurpose::client, std::string());
+                                 &stores_, std::string(), ReadPurpose::client, std::string());
 }
 
 std::shared_ptr<const ObjectSource> ObjectReads::source_of(const ObjectName& name,

@@ -318,6 +318,7 @@ class SigningStore final : public BackingStore {
   [[nodiscard]] const StoreConfig& config() const override { return client_->config(); }
   [[nodiscard]] bool takes_writes() override { return client_->takes_writes(); }
   [[nodiscard]] std::string credentials_doubt() override { return client_->credentials_doubt(); }
+  [[nodiscard]] bool is_unsigned() const override { return client_->is_unsigned(); }
   void reread_credentials() override { client_->reread_credentials(); }
 
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,

@@ -51,6 +51,8 @@ class BackingStore {
   [[nodiscard]] virtual bool takes_writes() { return true; }
   /// See CredentialSource::doubt().
   [[nodiscard]] virtual std::string credentials_doubt() { return {}; }
+  /// True if requests carry no credentials, because none are configured or the bucket is anonymous.
+  [[nodiscard]] virtual bool is_unsigned() const { return false; }
   /// The next request reads the credentials file again.
   virtual void reread_credentials() = 0;
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first

@@ -55,6 +55,8 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   /// True if the last refresh failed because its server was throttling, failing or unreachable.
   [[nodiscard]] bool is_unavailable() const { return is_unavailable_; }
   [[nodiscard]] bool has_expired() const;
+  /// True if current() has last found that there is nothing to sign with.
+  [[nodiscard]] bool is_empty() const { return held_ && held_->credentials == Credentials(); }
   /// doubt_about() the credentials that were last read from a file or a variable, with their
   /// source.
   [[nodiscard]] std::string doubt() const;

@@ -149,7 +149,12 @@ class StoreClient::Attempts {
         }
       }
       if (is_cured && self->may_repeat(attempt)) continue;
-      client.warn_refused(self->request_, refusal, signing.credentials != Credentials());
+      const bool is_signed = signing.credentials != Credentials();
+      client.warn_refused(self->request_, refusal, is_signed);
+      if (refusal.is_about_credentials && !is_signed) {
+        refusal.error.message = "the backing store refuses this request: " +
+                                unsigned_advice(client.config_.name, client.config_.is_anonymous);
+      }
       self->substitute(*head, refusal.error);
       co_return head;
     }
@@ -469,14 +474,8 @@ void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& 
   const std::string code = refusal.error.code.substr(0, 64);
   const std::string what = config_.endpoint + " refuses a " + request.method + " (" + code + ")";
   const std::string key = "objects.buckets." + config_.name;
-  if (config_.is_anonymous) {
-    return warn("unsigned", what + " without credentials; if the bucket is not public, remove " +
-                                key + ".anonymous");
-  }
-  if (!is_signed) {
-    return warn("unsigned", what + ", and this node has no credentials for it; set " + key +
-                                ".credentials_file or instance_role");
-  }
+  if (!is_signed)
+    return warn("unsigned", what + ": " + unsigned_advice(config_.name, config_.is_anonymous));
   if (const std::string doubt = credentials_doubt(); !doubt.empty())
     return warn(code, what + ": " + doubt);
   warn(code, what + " with the credentials from " + credentials_->description() +

@@ -68,6 +68,7 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
   [[nodiscard]] Error failure(boost::system::error_code error) const;
   [[nodiscard]] bool takes_writes();
   [[nodiscard]] std::string credentials_doubt();
+  [[nodiscard]] bool is_unsigned() const { return credentials_->is_empty(); }
   void reread_credentials();
   /// Later requests fail, and the services are not used again.
   void stop();

@@ -353,6 +353,17 @@ StoreRefusal read_store_refusal(unsigned status, const Fields& headers, std::str
   return refusal;
 }
 
+std::string unsigned_advice(const std::string& name, bool is_anonymous) {
+  const std::string key = "objects.buckets." + name;
+  if (is_anonymous) {
+    return "the node sends no credentials; if the bucket is not public, remove " + key +
+           ".anonymous";
+  }
+  return "no credentials are configured for the bucket on this node; set " + key +
+         ".credentials_file or instance_role, or make the bucket public and set " + key +
+         ".anonymous";
+}
+
 bool has_virtual_host(const std::string& host, const std::string& bucket) {
   return !Endpoint::parse_address(host, 0) && !check_bucket_name(bucket);
 }

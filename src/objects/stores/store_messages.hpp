@@ -75,6 +75,8 @@ struct StoreRefusal {
 /// @param body  empty for HEAD
 [[nodiscard]] StoreRefusal read_store_refusal(unsigned status, const Fields& headers,
                                               std::string_view body);
+/// Why a refused request for this entry of objects.buckets had no credentials, and what to do.
+[[nodiscard]] std::string unsigned_advice(const std::string& name, bool is_anonymous);
 /// False if `host` is an address, or the bucket's name cannot be part of a host name.
 [[nodiscard]] bool has_virtual_host(const std::string& host, const std::string& bucket);
 /// AWS's S3 host for `region` if `host` is that of another region; otherwise `host`.

@@ -10,8 +10,10 @@ import subprocess
 
 from harness.mocks.mock_hub import MockHub
 from harness.mocks.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth
+from harness.mocks.store import Store
 from harness.network.namespace import LyingDns, enter_private_network
 from harness.nodes.cluster import GOSSIP_PORT, make_key
+from harness.operations.commands import run
 from harness.operations.doctor import containerd_files, doctor, expect_diagnosis, problems_of_all
 from harness.runner.cases import case, expect, expect_equal
 from harness.runner.process import wait_for
@@ -141,6 +143,47 @@ def _(context):
     expect_equal(node.waggle("reload").returncode, 0, "reload")
     # The token and the S3 key are read again at most once a second.
     wait_for(lambda: not checks_of(doctor(context, node)[1]), 20, "the fixes end every finding", every=0.3)
+
+
+@case("a bucket's store gets no advice for registries, and its unused virtual host no warning")
+def _(context):
+    scratch = context.scratch
+    enter_private_network(scratch)
+    LyingDns(scratch, {"store.test": ["127.0.0.1"]})
+    refusing = Store(scratch)
+    refusing.status = (403, {})
+    authority = Authority(scratch)
+    untrusted = MockRegistry(scratch, tls=authority.issue("store", "127.0.0.1"))
+    keys = write_private(f"{scratch.path}/s3", "ACCESS:SECRET")
+    endpoints = {"refusing": f"http://store.test:{refusing.port}", "untrusted": untrusted.endpoint, "down": "https://127.0.0.1:9"}
+    buckets = {name: {"endpoint": url, "credentials_file": keys} for name, url in endpoints.items()}
+    buckets["virtual"] = {"endpoint": "http://store.test:9", "credentials_file": keys, "addressing": "virtual"}
+    [node] = context.cluster(MockRegistry(scratch), 1, {
+        "objects": {"buckets": buckets}, "upstream": {"registries": {"127.0.0.1:9": {"ca_file": authority.certificate}}}}).nodes
+    found = doctor(context, node)[1]
+    expect_equal(checks_of(found), ["buckets"], f"the checks of {json.dumps(found, indent=1)}")
+    expect_diagnosis(found, "buckets", "fail", ["bucket untrusted", "certificate"], ["ca_file"])
+    expect_diagnosis(found, "buckets", "fail", ["bucket down"], ["objects.buckets.down.endpoint"])
+    expect_diagnosis(found, "buckets", "fail", ["bucket virtual", "virtual.store.test"], ["objects.buckets.virtual.endpoint"])
+    expect("registry" not in json.dumps(found["buckets"]), f"{found['buckets']}")
+
+
+@case("a 403 for a bucket without credentials names them as missing: to clients, in the log and in doctor")
+def _(context):
+    store = Store(context.scratch)
+    store.status = (403, {})
+    [node] = objects.idle_nodes(context, 1, config={
+        "objects": {"buckets": {"private": {"endpoint": f"http://{store.host}"}}}}).start().nodes
+    client = objects.s3(node)
+    warmed = run(node, "warm", "s3://private/key", status=1)
+    said = {"GetObject": client.get("private", "key").body.decode(),
+            "ListObjects": client.request("GET", "/private").body.decode(),
+            "get": run(node, "get", "s3://private/key", "-o", f"{node.home}/got", status=1).stderr,
+            "warm": warmed.stdout + warmed.stderr,
+            "explain": run(node, "explain", "s3://private/key").stdout,
+            "doctor": json.dumps(doctor(context, node)[1].get("buckets")), "log": node.log()}
+    words = ("no credentials are configured", "objects.buckets.private.credentials_file", "objects.buckets.private.anonymous")
+    expect_equal({name: text for name, text in said.items() if not all(word in text for word in words)}, {}, "silent ones")
 
 
 @case("a full disk, an unreadable Docker config and a pause are named, while a registry and the Hub hang")
