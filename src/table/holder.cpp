@@ -93,7 +93,7 @@ void Holder::start_copies(const WriteKey& key, Stage& stage) {
     const Piece& piece = stage.pieces[stage.next_piece];
     std::vector<NodeId> sources = store_.table().holders_of(piece.digest);
     const bool is_replica = std::erase(sources, context_.self()) > 0;
-    if (stage.trusts_replicas && is_replica && context_.host().has(piece)) continue;
+    const bool is_trusted = stage.trusts_replicas && is_replica && context_.host().has(piece);
     if (stage.copies.size() >= copies_per_stage_max) return;
     if (copies_.size() >= copies_max) {
       if (!std::exchange(stage.is_queued, true)) queued_.push_back(key);
@@ -106,9 +106,11 @@ void Holder::start_copies(const WriteKey& key, Stage& stage) {
       if (node != context_.self()) sources.insert(sources.begin(), node);
     }
     const CopyId id{context_.next_id()};
+    // The host may not have noticed yet that the replica's disk is gone.
+    if (is_trusted && !context_.host().start_probe(id, piece, sources)) continue;
     stage.copies.insert(id);
     copies_.emplace(id, key);
-    context_.host().start_copy(id, piece, std::move(sources), stage.is_repair);
+    if (!is_trusted) context_.host().start_copy(id, piece, std::move(sources), stage.is_repair);
   }
 }
 

@@ -65,6 +65,12 @@ class Host {
   /// fetches it. TableCore::copy_finished follows, unless the copy is cancelled.
   virtual void start_copy(CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
                           bool is_repair) = 0;
+  /// As start_copy(), but a file that can be read is not verified.
+  /// @return false if has() is proof enough on this host; then nothing follows
+  [[nodiscard]] virtual bool start_probe(CopyId /*id*/, const content::Piece& /*piece*/,
+                                         const std::vector<NodeId>& /*sources*/) {
+    return false;
+  }
   virtual void cancel_copy(CopyId id) = 0;
 
   /// TableCore::journal_written follows. Only one write is under way at a time.

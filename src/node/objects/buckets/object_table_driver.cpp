@@ -55,7 +55,7 @@ class ObjectTableDriver::Impl final : public TableHost, public std::enable_share
         restorer_({loop_, payload_, local_, calls_}),
         spools_(loop_, deps.writers, calls_),
         uploads_(deps.writers, calls_, payload_.calculators(), payload_.readers()),
-        copies_(executor, loop_, deps.store, restorer_,
+        copies_(executor, loop_, deps.store, local_, restorer_,
                 [this](objects::CopyId id, objects::CopyResult result) {
                   mutable_core().copy_finished(loop_.now(), id, result);
                   flush();
@@ -116,7 +116,14 @@ class ObjectTableDriver::Impl final : public TableHost, public std::enable_share
   }
   void start_copy(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
                   bool is_repair) override {
-    copies_.start(id, piece, std::move(sources), is_repair, uploads_.has_stored(piece.digest));
+    using Trust = ReplicaCopies::Trust;
+    copies_.start(id, piece, std::move(sources), is_repair,
+                  uploads_.has_stored(piece.digest) ? Trust::upload : Trust::none);
+  }
+  bool start_probe(objects::CopyId id, const content::Piece& piece,
+                   const std::vector<NodeId>& sources) override {
+    copies_.start(id, piece, sources, false, ReplicaCopies::Trust::replica);
+    return true;
   }
   void cancel_copy(objects::CopyId id) override { copies_.cancel(id); }
 

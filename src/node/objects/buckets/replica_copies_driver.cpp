@@ -6,6 +6,7 @@
 #include "base/limits.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/error.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
 #include "node/core/core_loop_driver.hpp"
 #include "node/objects/buckets/replica_restorer_driver.hpp"
 
@@ -27,26 +28,33 @@ bool is_out_of_order(const DiskStatus& disk) {
   return disk.state == DiskState::hung || disk.state == DiskState::failed;
 }
 
+boost::asio::awaitable<bool> can_read_piece(LocalBlobs* local, content::Piece piece) {
+  const Bytes last = co_await local->read(piece.digest, piece.size - 1, 1);
+  co_return !last.empty();
+}
+
 }  // namespace
 
 ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                             content::BlobStore& store, ReplicaRestorer& restorer,
-                             Finished finished)
+                             content::BlobStore& store, LocalBlobs& local,
+                             ReplicaRestorer& restorer, Finished finished)
     : core_(core),
       store_(store),
+      local_(local),
       restorer_(restorer),
       finished_(std::move(finished)),
       timer_(executor, boost::asio::steady_timer::time_point::max()) {}
 
 void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
-                          std::vector<NodeId> sources, bool is_repair, bool is_upload) {
-  copies_.emplace(id, Copy{piece, std::move(sources), is_repair, is_upload});
+                          std::vector<NodeId> sources, bool is_repair, Trust trust) {
+  copies_.emplace(id, Copy{piece, std::move(sources), is_repair, trust});
   post(id, [this, id](Copy& copy) { begin(id, copy); });
 }
 
 void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
   if (is_out_of_order(core_.inventory().disk())) return finish(id, objects::CopyResult::no_room);
-  if (copy.is_upload && restorer_.is_verified(copy.piece))
+  if (copy.trust == Trust::replica) return probe(id, copy.piece);
+  if (copy.trust == Trust::upload && restorer_.is_verified(copy.piece))
     return finish(id, objects::CopyResult::stored);
   if (!restorer_.has_material(copy.piece.digest)) return open(id, copy);
   spawn(timer_.get_executor(), restorer_.salvage(copy.piece, copy.sources),
@@ -56,6 +64,17 @@ void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
             open(id, same);
           });
         });
+}
+
+void ReplicaCopies::probe(objects::CopyId id, const content::Piece& piece) {
+  spawn(timer_.get_executor(), can_read_piece(&local_, piece), [this, id](bool is_read) {
+    post(id, [this, id, is_read](Copy& copy) {
+      if (is_read && restorer_.is_stored(copy.piece))
+        return finish(id, objects::CopyResult::stored);
+      copy.trust = Trust::none;
+      begin(id, copy);
+    });
+  });
 }
 
 // A reader's destructor feeds the core loop.

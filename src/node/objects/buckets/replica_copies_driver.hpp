@@ -21,21 +21,28 @@
 namespace waggle::node {
 
 class CoreLoop;
+class LocalBlobs;
 class ReplicaRestorer;
 
 class ReplicaCopies {
  public:
   using Finished = std::function<void(objects::CopyId, objects::CopyResult)>;
 
+  /// Why a file that is here need not be verified.
+  enum class Trust : std::uint8_t {
+    none,     ///< it is verified again, because it may have been damaged since its last check
+    upload,   ///< this node has just written it
+    replica,  ///< it was verified as a part of the object, and need only be readable
+  };
+
   /// @param finished  runs from the executor, never inside a call
   ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                content::BlobStore& store, ReplicaRestorer& restorer, Finished finished);
+                content::BlobStore& store, LocalBlobs& local, ReplicaRestorer& restorer,
+                Finished finished);
 
   /// Neither call feeds the core loop before it returns.
-  /// @param is_upload  this node has just written the file. Any other file that is here is read
-  ///                   again, because it may have been damaged since its last check
   void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
-             bool is_repair, bool is_upload);
+             bool is_repair, Trust trust);
   void cancel(objects::CopyId id);
 
  private:
@@ -43,7 +50,7 @@ class ReplicaCopies {
     content::Piece piece;
     std::vector<NodeId> sources;
     bool is_repair = false;
-    bool is_upload = false;
+    Trust trust = Trust::none;
     bool has_joined = false;  ///< the download was running already, so its file is read again too
     std::unique_ptr<content::BlobReader> reader{};
     std::uint64_t arrived_bytes = 0;
@@ -54,6 +61,8 @@ class ReplicaCopies {
   /// Runs `step` from the executor, unless the copy has ended by then.
   void post(objects::CopyId id, Step step);
   void begin(objects::CopyId id, Copy& copy);
+  /// Ends the copy if a byte of its file can be read, and else begins it without trust.
+  void probe(objects::CopyId id, const content::Piece& piece);
   /// Begins the download.
   void open(objects::CopyId id, Copy& copy);
   content::Async<void> download(Copy* copy);
@@ -65,6 +74,7 @@ class ReplicaCopies {
 
   CoreLoop& core_;
   content::BlobStore& store_;
+  LocalBlobs& local_;
   ReplicaRestorer& restorer_;
   Finished finished_;
   boost::asio::steady_timer timer_;
