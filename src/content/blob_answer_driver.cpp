@@ -79,6 +79,11 @@ content::Async<content::BodyPart> next_for_client(HttpExchange* exchange,
       exchange, reader, patience, [=](content::Deadline by) { return reader->next(rest, by); });
 }
 
+content::Async<void> write_part(HttpExchange* exchange, const content::BodyPart& part) {
+  return part.descriptor < 0 ? exchange->write(part.memory)
+                             : exchange->write_file(part.descriptor, part.file_offset, part.size);
+}
+
 /// A short body that is read completely before it is sent.
 class GatheredBody {
  public:
@@ -121,12 +126,14 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
   SentBody sent;
   content::ReadyFile file(*reader);
   GatheredBody held;
+  unsigned file_failures = 0;
   const bool may_stop = must_stop != nullptr && *must_stop;
   for (ByteRange rest = range; rest.first <= rest.last; rest.first = range.first + sent.bytes) {
     if (may_stop && sent.bytes > 0 && (*must_stop)()) break;
     const std::uint64_t bytes =
         may_stop ? std::min(rest.size(), limits::extent_bytes) : rest.size();
-    const auto ready = file.next({rest.first, rest.first + bytes - 1});
+    const auto ready =
+        file_failures == 0 ? file.next({rest.first, rest.first + bytes - 1}) : std::nullopt;
     Result<content::BodyPart> part = ready.value_or(content::BodyPart{});
     if (!ready && !exchange->begun() && range.size() <= patience.whole_bytes_max) {
       const auto gathered = co_await held.gather(exchange, reader, patience, range);
@@ -143,15 +150,17 @@ asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader*
       if (exchange->begun()) sent.longest_gap = std::max(sent.longest_gap, steady_now() - asked);
     }
     if (!exchange->begun()) begin(part->source);
-    auto writing = part->descriptor < 0
-                       ? exchange->write(part->memory)
-                       : exchange->write_file(part->descriptor, part->file_offset, part->size);
-    const auto written = co_await std::move(writing);
+    const std::uint64_t left = exchange->body_bytes_left();
+    const auto written = co_await write_part(exchange, *part);
+    const std::uint64_t count = written ? part->size : left - exchange->body_bytes_left();
+    sent.bytes += count;
+    if (ready) reader->file_bytes_sent(count);
+    if (written) continue;
+    sent.is_client_gone = written.error() != MirrorError::rotten;
+    // The reader finds the failure too, and changes its source. It cannot go back to a held part.
+    if (!sent.is_client_gone && !held.has_next() && ++file_failures <= file_failures_max) continue;
     sent.error = written.error();
-    sent.is_client_gone = !written;
-    if (!written) break;
-    sent.bytes += part->size;
-    if (ready) reader->file_bytes_sent(part->size);
+    break;
   }
   if (sent.error && exchange->begun()) exchange->cut();
   co_return sent;

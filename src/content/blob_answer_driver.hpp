@@ -54,6 +54,9 @@ struct Patience {
   std::uint64_t whole_bytes_max = 0;
 };
 
+/// So often a body is read again after its file has failed; then the response is cut.
+inline constexpr unsigned file_failures_max = 8;
+
 struct SentBody {
   std::uint64_t bytes = 0;
   Duration longest_gap{};           ///< between two reads after the first byte
@@ -62,7 +65,7 @@ struct SentBody {
 };
 
 /// Sends a range of an open reader. After an error before the first byte the caller can still
-/// answer.
+/// answer. If a file fails while it is sent, the reader is asked for the rest.
 /// @param begin  unless the response has begun, it is called with the source of the first bytes
 ///               once they are there, and must begin it
 /// @param must_stop  if set, it is asked between parts; after true the rest is not sent

@@ -115,6 +115,13 @@ class Client {
     return Step::ends;
   }
 
+  Step leave_unsent() {
+    const auto first = static_cast<std::uint64_t>(position_);
+    result_.unsent = ByteRange{first, first + left_ + unframed_bytes_ - 1};
+    answering_ = false;
+    return Step::ends;
+  }
+
   Step read_on(bool recalled) {
     const auto now = LaneClock::now();
     if (recalled || loan_.target.empty() || now - began_ > FileLanes::loan_time_max)
@@ -171,9 +178,7 @@ class Client {
     head_.append(std::to_string(++answers_)).append("\r\nContent-Length: ");
     head_.append(std::to_string(body.size())) += "\r\n\r\n";
     start(body.first, body.size());
-    filled_ -= request.bytes;
-    std::copy_n(input_.begin() + static_cast<std::ptrdiff_t>(request.bytes), filled_,
-                input_.begin());
+    request_bytes_ = request.bytes;
     asked_at_ = moved_at_ = now;
     return Step::has_more;
   }
@@ -194,7 +199,7 @@ class Client {
                                    std::min({left_, turn_left_, piece_bytes}));
       if (sent < 0 && errno == EAGAIN) return Step::waits;
       if (sent < 0 && errno == EINTR) continue;
-      if (sent <= 0) return broken();
+      if (sent <= 0) return is_file_failure(sent) ? leave_unsent() : broken();
       left_ -= static_cast<std::uint64_t>(sent);
       turn_left_ -= static_cast<std::uint64_t>(sent);
       moved_at_ = LaneClock::now();
@@ -206,7 +211,11 @@ class Client {
       return Step::has_more;
     }
     answering_ = false;
-    if (answers_ > 0) account_.add(status_, body_bytes_, moved_at_ - asked_at_);
+    if (answers_ == 0) return Step::has_more;
+    account_.add(status_, body_bytes_, moved_at_ - asked_at_);
+    filled_ -= request_bytes_;
+    std::copy_n(input_.begin() + static_cast<std::ptrdiff_t>(request_bytes_), filled_,
+                input_.begin());
     return Step::has_more;
   }
 
@@ -226,6 +235,7 @@ class Client {
 
   // The answer under way.
   bool answering_ = false;
+  std::size_t request_bytes_ = 0;  ///< its request stays at the front of `input_` until the end
   unsigned status_ = 0;
   std::string head_;
   std::size_t head_sent_ = 0;
@@ -236,6 +246,12 @@ class Client {
 };
 
 }  // namespace
+
+bool is_file_failure(std::int64_t result) {
+  constexpr std::array file_errors{EIO,       EBADMSG, EUCLEAN, ENODATA,
+                                   EREMOTEIO, ESTALE,  ENXIO,   ENODEV};
+  return result == 0 || (result < 0 && std::ranges::contains(file_errors, errno));
+}
 
 // Only loopback has packets larger than any network's.
 void send_unpaced_on_loopback(int socket) {

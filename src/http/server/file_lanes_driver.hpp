@@ -22,6 +22,9 @@ namespace waggle::mirror {
 void send_unpaced_on_loopback(int socket);
 inline constexpr std::uint64_t unpaced_bytes_min = 16 * limits::MiB;  ///< fewer are not worth it
 
+/// True if a sendfile(2) that returned this, with the present errno, failed because of its file.
+[[nodiscard]] bool is_file_failure(std::int64_t result);
+
 /// An answer that is ready but for its sending.
 struct LaneAnswer {
   std::string head;  ///< leaves before the bytes
@@ -47,6 +50,9 @@ struct LaneReturn {
   std::string input;    ///< read, not answered: where the full parser goes on
   bool broken = false;  ///< in the middle of an answer, or nobody listens any more
   std::vector<RepeatedAnswers> answers;
+  /// The bytes of the file that the last answer lacks, because they could not be read. Unless that
+  /// was LaneLoan::first, `input` begins with its request.
+  std::optional<ByteRange> unsent;
 };
 
 /// Contract: lend() and recall() from one thread; a loan's `done` runs on a lane, exactly once, but

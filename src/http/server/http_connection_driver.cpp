@@ -232,6 +232,11 @@ void HttpConnection::take_request() {
   for (const auto& field : message) {
     request.headers.emplace_back(text(field.name_string()), text(field.value()));
   }
+  if (unsent_) {
+    std::erase_if(request.headers, [](const auto& field) { return iequals(field.first, "Range"); });
+    request.headers.emplace_back(
+        "Range", "bytes=" + std::to_string(unsent_->first) + "-" + std::to_string(unsent_->last));
+  }
   const auto id = request.header("X-Request-Id");
   request.request_id = is_plain_request_id(id) ? std::string(id) : shared_->next_request_id();
   request.is_http_1_0 = message.version() < 11;
@@ -395,6 +400,27 @@ asio::awaitable<LaneReturn> HttpConnection::visit_lane(LaneLoan loan) {
   co_return *std::move(back);
 }
 
+asio::awaitable<Result<void>> HttpConnection::write_by_lane(int descriptor, LaneAnswer part) {
+  // With the heads of the frames that begin in the last `bytes` of the part.
+  const auto framed = [frame = part.frame_bytes,
+                       head = part.frame_head.size()](std::uint64_t bytes) {
+    return frame > 0 ? bytes + bytes / frame * head : bytes;
+  };
+  const std::uint64_t size = framed(part.size);
+  WAGGLE_ASSERT(size <= remaining_);
+  part.head = std::exchange(head_text_, {}) + part.frame_head;
+  LaneLoan loan;
+  loan.descriptor = socket.native_handle();
+  loan.first = std::move(part);
+  loan.file.descriptor = descriptor;
+  const LaneReturn back = co_await visit_lane(std::move(loan));
+  if (closed_) co_return MirrorError::canceled;
+  remaining_ -= size;
+  if (!back.unsent) co_return boost::system::in_place_value;
+  remaining_ += 1 + framed(back.unsent->size() - 1);  // the head before the first byte has left
+  co_return MirrorError::rotten;
+}
+
 asio::awaitable<void> HttpConnection::lend(FileOffer offered) {
   LaneLoan loan;
   append_handler_headers(loan.headers, offered.headers, shared_->config.browsers);
@@ -414,6 +440,7 @@ asio::awaitable<void> HttpConnection::lend(FileOffer offered) {
   if (!closed_) socket.assign(Socket::protocol_type(family, 0), released.release(), error);
   if (error) close();
   buffer_.commit(asio::buffer_copy(buffer_.prepare(back.input.size()), asio::buffer(back.input)));
+  unsent_ = back.unsent;
   for (const RepeatedAnswers& answers : back.answers) {
     offered.file.sent(answers.bytes);
     offered.account(answers);
@@ -583,6 +610,10 @@ void HttpConnection::begin(HttpResponseHead head) {
   if (is_body_unfinished()) set_resets(ends_by_close || !client_checks_length);
   if (!bodiless_ && remaining_ >= unpaced_bytes_min)
     send_unpaced_on_loopback(socket.native_handle());
+  if (const auto rest = std::exchange(unsent_, std::nullopt)) {
+    head_text_.clear();  // the client has the lane's
+    if (head.status != 206 || head.content_length != rest->size()) close();
+  }
 }
 
 asio::awaitable<Result<void>> HttpConnection::flush_head(bool more_follows) {
@@ -633,14 +664,8 @@ asio::awaitable<Result<void>> HttpConnection::write_file(int descriptor, std::ui
   if (!socket.native_non_blocking()) socket.native_non_blocking(true, ignored);
   if (shared_->lanes &&
       (size >= shared_->config.lane_bytes_min || !is_in_page_cache(descriptor, offset, size))) {
-    LaneLoan loan;
-    loan.descriptor = socket.native_handle();
-    loan.first = LaneAnswer{std::exchange(head_text_, {}), offset, size};
-    loan.file.descriptor = descriptor;
-    co_await visit_lane(std::move(loan));
-    if (closed_) co_return MirrorError::canceled;
-    remaining_ -= size;
-    co_return boost::system::in_place_value;
+    LaneAnswer part{{}, offset, size};
+    co_return co_await write_by_lane(descriptor, std::move(part));
   }
   if (auto flushed = co_await flush_head(size > 0); !flushed) co_return flushed;
   auto position = static_cast<off_t>(offset);
@@ -653,8 +678,8 @@ asio::awaitable<Result<void>> HttpConnection::write_file(int descriptor, std::ui
       remaining_ -= static_cast<std::uint64_t>(sent);
       // A fast client must not starve the others.
       if (size > 0) co_await asio::post(socket.get_executor(), asio::use_awaitable);
-    } else if (sent == 0) {
-      co_return MirrorError::short_body;
+    } else if (is_file_failure(sent)) {
+      co_return MirrorError::rotten;
     } else if (errno == EAGAIN) {
       watchdog_.arm(shared_->config.write_timeout);
       const auto [error] = co_await socket.async_wait(Socket::wait_write, no_throw);
@@ -680,20 +705,11 @@ asio::awaitable<Result<void>> HttpConnection::write_frames(int descriptor, std::
     }
     co_return sent;
   }
-  const std::uint64_t framed_size = size + size / frame_bytes * frame_head.size();
-  WAGGLE_ASSERT(framed_size <= remaining_);
   error_code ignored;
   if (!socket.native_non_blocking()) socket.native_non_blocking(true, ignored);
   send_unpaced_on_loopback(socket.native_handle());
-  LaneLoan loan;
-  loan.descriptor = socket.native_handle();
-  loan.first =
-      LaneAnswer{std::exchange(head_text_, {}) + frame_head, offset, size, frame_bytes, frame_head};
-  loan.file.descriptor = descriptor;
-  co_await visit_lane(std::move(loan));
-  if (closed_) co_return MirrorError::canceled;
-  remaining_ -= framed_size;
-  co_return boost::system::in_place_value;
+  LaneAnswer part{{}, offset, size, frame_bytes, std::move(frame_head)};
+  co_return co_await write_by_lane(descriptor, std::move(part));
 }
 
 asio::awaitable<Result<void>> HttpConnection::respond(HttpResponseHead head, std::string body) {

@@ -68,6 +68,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
                                                     std::uint64_t size, std::uint64_t frame_bytes,
                                                     std::string frame_head);
   boost::asio::awaitable<Result<void>> respond(HttpResponseHead head, std::string body);
+  [[nodiscard]] std::uint64_t body_bytes_left() const { return remaining_; }
   /// The response is under way, so another request may start.
   void note_sending();
   void park();
@@ -120,6 +121,8 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   void set_resets(bool resets);
   boost::asio::awaitable<Result<void>> flush_head(bool more_follows);
   boost::asio::awaitable<LaneReturn> visit_lane(LaneLoan loan);
+  /// Has a lane send a part of the body.
+  boost::asio::awaitable<Result<void>> write_by_lane(int descriptor, LaneAnswer part);
   /// Until something else is asked, a lane answers.
   boost::asio::awaitable<void> lend(FileOffer offer);
   void take_request();
@@ -155,6 +158,9 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   bool bodiless_ = false;        ///< HEAD, 204, 304
   std::uint64_t remaining_ = 0;  ///< of a body with a length
   std::string head_text_;        ///< not yet sent
+  /// What a lane could not read of its answer to the next request. The handler is asked for that
+  /// range, and its body continues the lane's.
+  std::optional<ByteRange> unsent_;
 };
 
 }  // namespace waggle::mirror

@@ -148,6 +148,7 @@ asio::awaitable<Result<void>> HttpExchange::write_frames(int descriptor, std::ui
 asio::awaitable<Result<void>> HttpExchange::respond(HttpResponseHead head, std::string body) {
   return connection_.respond(std::move(head), std::move(body));
 }
+std::uint64_t HttpExchange::body_bytes_left() const { return connection_.body_bytes_left(); }
 bool HttpExchange::repeats() const { return connection_.repeats; }
 void HttpExchange::offer(FileOffer offer) { connection_.offer = std::move(offer); }
 void HttpExchange::cut() { connection_.cut = true; }

@@ -91,7 +91,8 @@ class HttpExchange {
   /// Sends body bytes (silently nothing for HEAD). An error means the client is gone: return.
   /// @pre begun(); no more than content_length in all
   boost::asio::awaitable<Result<void>> write(ByteView bytes);
-  /// As write(), from a file with sendfile(2).
+  /// As write(), from a file with sendfile(2). MirrorError::rotten: the file could not be read.
+  /// The body can then go on from elsewhere; body_bytes_left() tells how far it has come.
   boost::asio::awaitable<Result<void>> write_file(int descriptor, std::uint64_t offset,
                                                   std::uint64_t size);
   /// As write_file(), with `frame_head` before each piece of `frame_bytes`.
@@ -99,6 +100,8 @@ class HttpExchange {
   boost::asio::awaitable<Result<void>> write_frames(int descriptor, std::uint64_t offset,
                                                     std::uint64_t size, std::uint64_t frame_bytes,
                                                     std::string frame_head);
+  /// Of the content_length. @pre begun()
+  [[nodiscard]] std::uint64_t body_bytes_left() const;
   /// begin() with a length, and write().
   boost::asio::awaitable<Result<void>> respond(HttpResponseHead head, std::string body);
   /// True when the client asks for the same again and offer() may save the next request its

@@ -20,24 +20,32 @@ namespace {
 
 namespace asio = boost::asio;
 
-/// Sends a term as chunks. A chunk may span several parts.
+/// Sends what the response lacks of a term, as chunks. A chunk may span several parts.
+/// @pre the response has no body yet, or ends after a chunk's header or inside its bytes
 asio::awaitable<Result<void>> write_xet_chunks(HttpExchange* exchange, TermParts term) {
+  const std::uint64_t frame_bytes = xet_framed_size(xet_chunk_bytes);
+  const std::uint64_t framed = xet_framed_size(term->size()) - exchange->body_bytes_left();
+  const std::uint64_t header_count = (framed + frame_bytes - 1) / frame_bytes;
+  const std::uint64_t first = framed - header_count * (frame_bytes - xet_chunk_bytes);
   Result<void> sent;
   std::uint64_t position = 0;
   for (const content::BodyPart& part : term->parts()) {
-    for (std::uint64_t at = 0, size = 0; sent && at < part.size; at += size, position += size) {
+    std::uint64_t at = std::min(part.size, first - std::min(first, position));
+    position += at;
+    for (std::uint64_t size = 0; sent && at < part.size; at += size, position += size) {
       const std::uint64_t left = part.size - at;
       const std::uint64_t in_chunk = position % xet_chunk_bytes;
       const std::string header =
           xet_chunk_header(std::min(xet_chunk_bytes, term->size() - position));
-      if (in_chunk == 0 && left >= xet_chunk_bytes && part.descriptor >= 0) {
+      const bool needs_header = position >= header_count * xet_chunk_bytes && in_chunk == 0;
+      if (needs_header && left >= xet_chunk_bytes && part.descriptor >= 0) {
         size = left - left % xet_chunk_bytes;
         sent = co_await exchange->write_frames(part.descriptor, part.file_offset + at, size,
                                                xet_chunk_bytes, header);
         continue;
       }
       size = std::min(left, xet_chunk_bytes - in_chunk);
-      if (in_chunk == 0) sent = co_await exchange->write(as_bytes(header));
+      if (needs_header) sent = co_await exchange->write(as_bytes(header));
       if (sent && part.descriptor < 0)
         sent = co_await exchange->write(part.memory.subspan(at, size));
       if (sent && part.descriptor >= 0)
@@ -235,8 +243,13 @@ class XetStore::Exchange final : private HubReply {
     served_.source = term->parts->parts().front().source;
     note_first_byte();
     begin(size, range);
-    const auto sent = co_await write_xet_chunks(&exchange_, term->parts);
-    if (!sent) co_return cut();
+    auto sent = co_await write_xet_chunks(&exchange_, term->parts);
+    for (unsigned i = 0; sent.error() == MirrorError::rotten && i < file_failures_max; ++i) {
+      const auto again = co_await read_term_despite_refusals();
+      if (!again) co_return cut(again.error());
+      sent = co_await write_xet_chunks(&exchange_, again->parts);
+    }
+    if (!sent) co_return cut(sent.error() == MirrorError::rotten ? sent.error() : error_code());
     served_.body_bytes = term->parts->size();
   }
 
