@@ -10,7 +10,9 @@
 #include "trees/tree_rights_driver.hpp"
 
 #include <fcntl.h>
+#include <linux/posix_acl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -26,16 +28,50 @@ constexpr mode_t tree_directory_mode = 0555;
 /// Fewer files are not worth threads.
 constexpr std::size_t files_per_batch = 16;
 
+/// Opens the ACL of admit_only(), if there is one, to all; chmod(2) would leave the group out. It
+/// is not removed, because an overlay may remember the closed mode. @return false, with errno set
+bool widen_acl(const std::string& path) {
+  constexpr const char* name = "system.posix_acl_access";
+  constexpr std::size_t first_rights = 6, entry_bytes = 8;
+  Bytes acl = acl_admitting(0);
+  if (::getxattr(path.c_str(), name, acl.data(), acl.size()) != std::ssize(acl)) return true;
+  for (std::size_t at = first_rights; at < acl.size(); at += entry_bytes)
+    acl[at] |= Bytes::value_type{ACL_READ | ACL_EXECUTE};
+  return ::setxattr(path.c_str(), name, acl.data(), acl.size(), 0) == 0;
+}
+
 }  // namespace
 
 bool TreeLayer::set_writable(const std::string& directory, bool is_writable) const {
   mode_t mode = tree_directory_mode;
-  if (directory.empty() && reader_) {
-    const bool needs_acl = mirror::TreeRights{.reader = reader_}.other_reader().has_value();
-    if (needs_acl && !admit_only(root_, *reader_)) return false;
-    mode = needs_acl ? 0550 : 0500;
+  const std::string path = root_ + "/" + directory;
+  if (readers_.only && (directory.empty() || readers_.may_change)) {
+    const bool needs_acl = mirror::TreeRights{.reader = readers_.only}.other_reader().has_value();
+    // An overlay keeps the mode that a directory had at its first lookup, but reads its ACL anew.
+    const bool has_acl = (needs_acl || readers_.may_change) && admit_only(path, *readers_.only);
+    if (needs_acl && !has_acl) return false;
+    mode = has_acl ? 0550 : 0500;
+  } else if (readers_.may_change && !widen_acl(path)) {
+    return false;
   }
-  return ::chmod((root_ + "/" + directory).c_str(), is_writable ? mode | S_IWUSR : mode) == 0;
+  return ::chmod(path.c_str(), is_writable ? mode | S_IWUSR : mode) == 0;
+}
+
+// The root is closed first and opened last, so an open root means that all is open.
+bool TreeLayer::set_readers() const {
+  namespace fs = std::filesystem;
+  struct stat status {};
+  if (::stat(root_.c_str(), &status) != 0) return false;
+  if (!readers_.only && (status.st_mode & S_IXOTH) != 0) return true;
+  bool is_set = !readers_.only || set_writable("", false);
+  std::error_code error;
+  for (fs::recursive_directory_iterator entry(root_, error), end; !error && entry != end;
+       entry.increment(error)) {
+    std::error_code gone;
+    if (!entry->is_symlink(gone) && entry->is_directory(gone))
+      is_set = set_writable(entry->path().string().substr(root_.size() + 1), false) && is_set;
+  }
+  return (readers_.only || set_writable("", false)) && is_set && !error;
 }
 
 void TreeLayer::note(Outcome& outcome, const VolumeFile& file, int number) {

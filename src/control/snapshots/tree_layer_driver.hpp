@@ -24,11 +24,16 @@ class TreeLayer {
     bool has_added = false;
   };
 
+  struct Readers {
+    std::optional<std::uint32_t> only;  ///< set: no other user but root and waggled's may enter
+    /// They can change while the tree is mounted. Then each directory has the rights, and not only
+    /// the root, because a bind mount of a subdirectory bypasses the root.
+    bool may_change = false;
+  };
+
   /// @param layout, files  must outlive the object
-  /// @param reader  set: no other user but root and waggled's may enter the tree
-  TreeLayer(std::string root, const VolumeLayout& layout, const VolumeFiles& files,
-            std::optional<std::uint32_t> reader)
-      : root_(std::move(root)), layout_(layout), files_(files), reader_(reader) {}
+  TreeLayer(std::string root, const VolumeLayout& layout, const VolumeFiles& files, Readers readers)
+      : root_(std::move(root)), layout_(layout), files_(files), readers_(readers) {}
 
   /// See VolumeTree::build(). @param renewed  blobs whose present files are wrong
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign,
@@ -44,8 +49,8 @@ class TreeLayer {
   [[nodiscard]] std::string label_for_containers() const;
   static void remove(const std::string& root);
 
-  /// Only sets the rights of the root.
-  [[nodiscard]] bool set_readers() const { return set_writable("", false); }
+  /// Only sets the rights of the directories that exist. False if that fails for one.
+  [[nodiscard]] bool set_readers() const;
 
  private:
   /// @param directory  below the root; empty: the root  @return false, with errno set
@@ -62,7 +67,7 @@ class TreeLayer {
   std::string root_;
   const VolumeLayout& layout_;
   const VolumeFiles& files_;
-  std::optional<std::uint32_t> reader_;
+  Readers readers_;
 };
 
 }  // namespace waggle::node

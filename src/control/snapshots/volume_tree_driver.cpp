@@ -5,7 +5,6 @@
 #include "base/io/detached_thread_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
-#include "base/io/user_ids_driver.hpp"
 #include "control/snapshots/publication.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "trees/tree_layers_driver.hpp"
@@ -234,7 +233,7 @@ VolumeTree::Outcome VolumeTree::build(const Parts& parts, Disks& failed, const F
     }));
   }
   if (!earlier && layers.roots.empty()) return all;
-  if (!set_top_readers() && all.problem.empty())
+  if (!build_top(parts.at(home_disk)) && all.problem.empty())
     all.problem =
         "cannot set the rights of the files; a private mount needs POSIX ACLs in node.data_dir";
   if (earlier && !has_changed && !all.has_added && earlier->roots == layers.roots) return all;
@@ -293,32 +292,37 @@ std::string VolumeTree::label_for_containers() const {
   return problem;
 }
 
-// An overlay keeps the mode that its root had when it was mounted, but reads the ACL each time.
-bool VolumeTree::set_top_readers() const {
-  const std::string top = TreeLayers::top_of(root());
-  ::mkdir(top.c_str(), S_IRWXU);
-  if (reader_ && admit_only(top, *reader_)) return ::chmod(top.c_str(), 0550) == 0;
-  const VolumeLayout none;
-  return TreeLayer(top, none, files_, reader_).set_readers();
+TreeLayer::Readers VolumeTree::readers() const {
+  return {reader_, !snapshots_.empty() && Publication::of(*snapshots_.front())};
+}
+
+// An overlay's directory has the rights of the topmost layer that has it.
+bool VolumeTree::build_top(const VolumeLayout& whole) const {
+  VolumeLayout top;
+  if (readers().may_change) top.directories = whole.directories;
+  return TreeLayer(TreeLayers::top_of(root()), top, files_, readers())
+      .build({}, "", {})
+      .problem.empty();
 }
 
 bool VolumeTree::set_readers() const {
   const VolumeLayout none;
-  const mode_t before = mode_at(root());
+  const auto is_open = [this] { return (mode_at(root()) & S_IXOTH) != 0; };
+  const bool was_open = is_open();
   bool is_set = layer_on(home_disk, none).set_readers();
   auto layers = TreeLayers::read(root());
   if (!layers) return is_set;
-  is_set = set_top_readers() && is_set;
+  is_set = TreeLayer(TreeLayers::top_of(root()), none, files_, readers()).set_readers() && is_set;
   for (DiskId disk = 1; disk < disks_->count(); ++disk) {
     if (!std::ranges::contains(layers->roots, root_on(disk, id_))) continue;
     const auto close = [](const TreeLayer& layer) {
       return Outcome{layer.set_readers() ? "" : "failed"};
     };
     const bool is_done =
-        is_writable(disk) ? work_on(disk, none, close).problem.empty() : mode_at(root()) == before;
+        is_writable(disk) ? work_on(disk, none, close).problem.empty() : is_open() == was_open;
     is_set = is_set && is_done;
   }
-  if (mode_at(root()) == before) return is_set;
+  if (is_open() == was_open) return is_set;
   ++layers->generation;  // an overlay that was mounted private stays closed
   return write_file_atomically(TreeLayers::file_of(root()), layers->encode(), 0644) && is_set;
 }

@@ -61,7 +61,7 @@ class VolumeTree {
   [[nodiscard]] Outcome repair(const std::set<Digest>& blobs, bool is_overlay) const;
   /// Lets containers read the tree, if the cache has SELinux labels. @return the problem, or empty
   [[nodiscard]] std::string label_for_containers() const;
-  /// Only sets the rights of the roots.
+  /// Only sets the rights of the directories.
   [[nodiscard]] bool set_readers() const;
 
  private:
@@ -74,8 +74,9 @@ class VolumeTree {
     return volumes_directory_of(*disks_, disk) + "/" + id + "/tree";
   }
   [[nodiscard]] std::string root() const { return root_on(cache::home_disk, id_); }
+  [[nodiscard]] TreeLayer::Readers readers() const;
   [[nodiscard]] TreeLayer layer_on(cache::DiskId disk, const VolumeLayout& layout) const {
-    return {root_on(disk, id_), layout, files_, reader_};
+    return {root_on(disk, id_), layout, files_, readers()};
   }
   [[nodiscard]] bool is_writable(cache::DiskId disk) const {
     return disk == cache::home_disk || disks_->access(disk) == cache::DiskSet::Access::write;
@@ -103,8 +104,8 @@ class VolumeTree {
   [[nodiscard]] Outcome build(const Parts& parts, Disks& failed, const Foreign& foreign,
                               const std::string& sibling, const std::set<Digest>& renewed,
                               bool has_changed) const;
-  /// Gives the overlay's top layer the rights of the tree. False if that fails.
-  [[nodiscard]] bool set_top_readers() const;
+  /// Makes the overlay's top layer, whose rights are the overlay's. False if that fails.
+  [[nodiscard]] bool build_top(const VolumeLayout& whole) const;
   /// Makes the volume's folder on another disk, no more open than the one in the data directory.
   void make_folder_on(cache::DiskId disk) const;
 

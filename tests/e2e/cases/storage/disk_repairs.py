@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import pathlib
+import subprocess
 
 from harness.buckets.replicas import ONE_REPLICA, client, create_bucket, expect_readable
 from harness.clients.basic import HOST
@@ -14,6 +15,7 @@ from harness.mocks.mock_registry import MockRegistry
 from harness.nodes.cluster import merged
 from harness.nodes.disk_list import add_disks, blobs_in, disk_rows, entry_of, wait_disk
 from harness.operations.commands import cached, run, run_json
+from harness.operations.csi_client import OK, CsiDriver
 from harness.operations.trees import User, open_to_users, write_tree
 from harness.origins.image import MIB, make_image
 from harness.runner.cases import Skip, case, expect, expect_equal
@@ -141,6 +143,55 @@ def _(context):
         run(node, "publish", source, name)
         wait_for(lambda: not readable(), 20, "the mount is closed", every=0.2)
     expect_equal(len(os.listdir(mount)), 4, "the files that root sees")
+
+
+def close_subdirectories(context, disk_count):
+    (node,) = idle_nodes(context, 1).nodes
+    disks = add_disks(context.scratch, node, disk_count) if disk_count else []
+    open_to_users(context.scratch, [node])
+    node.start().wait_ready()
+    other, places, name = User(context.scratch, 1002), context.scratch.dir("places"), "waggle://run"
+    files = {f"sub/deep/{number}": os.urandom(size) for number, size in enumerate([100, *[2 * MIB] * 4])}
+    source = write_tree(context.scratch.dir("source"), files)
+    run(node, "publish", source, name, "--public")
+    run(node, "mount", name, f"{places}/mount")
+    answer = CsiDriver(context.scratch, node).publish(f"{places}/volume", {"source": name}, readonly=False)
+    expect_equal(answer, (OK, ""), "the answer")
+    paths = []
+    for volume in ("mount", "volume"):
+        for directory in ("sub", "sub/deep"):
+            bound = context.scratch.dir(f"{volume}-{os.path.basename(directory)}")
+            subprocess.run(["mount", "--bind", f"{places}/{volume}/{directory}", bound], check=True, timeout=60)
+            context.scratch.defer(subprocess.run, ["umount", "--lazy", bound])
+            paths += [bound + file.removeprefix(directory) for file in files]
+
+    def readable():
+        return [path for path in paths if other.execute("head", "-c1", path).returncode == 0]
+
+    expect_equal(readable(), paths, "the files that another user reads")
+    with contextlib.ExitStack() as stack:
+        for disk in disks[1:]:
+            stack.enter_context(disk.frozen())
+            wait_disk(node, disk, "hung")
+        run(node, "publish", source, name)
+        wait_for(lambda: not readable(), 20, "the subdirectories are closed", every=0.2)
+    expect(all(os.path.getsize(path) for path in paths), "root has lost files")
+    for disk in disks:
+        wait_disk(node, disk, "healthy")
+    run(node, "publish", source, name, "--public")
+    wait_for(lambda: readable() == paths, 20, "the subdirectories are open", every=0.2)
+    member = subprocess.run(["head", "-c0", *paths], user=other.uid, group=os.getgid(), capture_output=True, check=False)
+    expect_equal(member.returncode, 0, "the exit code of a reader in waggled's group")
+
+
+@case("a bind mount of a subdirectory closes and opens with its publication")
+def _(context):
+    close_subdirectories(context, 0)
+
+
+@case("a bind mount of a subdirectory closes and opens with its publication, beside a frozen disk")
+def _(context):
+    close_subdirectories(context, 2)
 
 
 @case("a listed data directory whose disk is not mounted takes no content")
