@@ -32,7 +32,7 @@ waggle overlaybd revert >/dev/null || true
 if [ -d /run/systemd/system ]; then systemctl disable --quiet --now waggled.socket waggled.service; fi
 rm -f /etc/systemd/system/*.wants/waggled.socket /etc/systemd/system/*.wants/waggled.service
 rm -f /etc/systemd/system/waggled.service.d/10-no-user-namespaces.conf
-rmdir /etc/systemd/system/waggled.service.d 2>/dev/null || true
+rmdir /etc/systemd/system/waggled.service.d /etc/systemd/system/waggled.service.wants 2>/dev/null || true
 rm -rf /run/waggle
 kept=$(undrained)
 if [ -n "$kept" ] && [ "${WAGGLE_DELETE_OBJECTS:-}" != 1 ]; then
