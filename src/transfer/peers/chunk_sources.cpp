@@ -54,8 +54,11 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
 }
 
 bool ChunkSources::have_holders_failed(TimePoint now) const {
+  return candidates_.has_holders() && (are_holders_slow_ || !may_holders_send(now));
+}
+
+bool ChunkSources::may_holders_send(TimePoint now) const {
   if (!candidates_.has_holders()) return false;
-  if (are_holders_slow_) return true;
   const bool all_refuse = std::ranges::all_of(candidates_.holders(), [&](const NodeId& node) {
     return candidates_.is_excluded(now, node) || blame_.is_set_aside(now, node) ||
            (candidates_.find(node)->retry_at > now && peers_.find(node) == nullptr);
@@ -64,12 +67,12 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   const bool may_pieces_come = arriving_.has_piece_within(now, tuning_.holder_timeout) ||
                                (now - progress_.last_from_peer() < tuning_.holder_timeout &&
                                 wanter_count() >= limits::swarm_peers_out);
-  if (all_refuse && !may_pieces_come) return true;
-  if (is_link_full_ || now - progress_.last_from_peer() < tuning_.holder_timeout) return false;
+  if (all_refuse && !may_pieces_come) return false;
+  if (is_link_full_ || now - progress_.last_from_peer() < tuning_.holder_timeout) return true;
   const bool is_crowded = wanter_count() >= candidates_.holders().size();
   const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
-  if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
-  return !list_.is_awaited(now) && !does_holder_answer(now);
+  if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return true;
+  return list_.is_awaited(now) || does_holder_answer(now);
 }
 
 bool ChunkSources::does_holder_answer(TimePoint now) const {

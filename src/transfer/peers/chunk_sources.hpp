@@ -55,6 +55,8 @@ class ChunkSources {
   /// True if holders are known and all of them refuse, have stalled or are slow, so the origin may
   /// be asked.
   [[nodiscard]] bool have_holders_failed(TimePoint now) const;
+  /// True if a holder can still be expected to send, however slowly. It may not have answered yet.
+  [[nodiscard]] bool may_holders_send(TimePoint now) const;
   /// True if holders are known and have not failed.
   [[nodiscard]] bool do_holders_serve(TimePoint now) const {
     return candidates_.has_holders() && !have_holders_failed(now);

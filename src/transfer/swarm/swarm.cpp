@@ -347,7 +347,9 @@ void Swarm::head_hashed(FetchId fetch, const ChunkHash& hash) {
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
   const bool is_not_found = control_.fetch_handler.on_end(now, fetch, end);
   const bool has_new_holders = open_fence(now) && state_.candidates.has_holders();
+  // A link probe, or a request beside slow holders, can end before any holder has answered.
   if (is_not_found && !has_new_holders && !control_.failures.do_peers_offer() &&
+      !pieces_.sources.may_holders_send(now) &&
       !state_.candidates.is_holder_due_back(now, node_.tuning().peers.reconnect_after))
     control_.lifecycle.fail(now, SwarmError::not_found);
   if (end.kind == FetchEnd::Kind::failed && control_.failures.is_segment_failing())

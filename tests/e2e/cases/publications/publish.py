@@ -10,6 +10,7 @@ from harness.buckets.machine_faults import SmallDisk
 from harness.buckets.replicas import replica_path
 from harness.clients.hub_clients import IS_SOAK
 from harness.mocks.mock_registry import MockRegistry
+from harness.network.lan import Lan
 from harness.operations.commands import cached, finish, restart, run, run_json, start
 from harness.operations.trees import change_values, describe_tree, write_tree
 from harness.origins.image import MIB
@@ -250,6 +251,24 @@ def _(context):
     expect("/a' changed" in finish(command, 1), "a change")
     wait_for(lambda: not jobs(first) and not jobs(second) and stored_mib(first) == 0, 20, "no job or file is left")
     expect_equal(mounted(context, second), previous, "the version")
+
+
+@case("two nodes on slow links share publications, although the probe of a link finds no origin")
+def _(context):
+    lan = Lan(context.scratch)
+    wire = lan.switch("wire")
+    hosts = [lan.host(f"n{number}", (wire, [f"10.9.0.{number}/24"])) for number in (1, 2)]
+    for host in hosts:
+        host.shape(100)
+    nodes = [lan.node(host, ["10.9.0.1:7947", "10.9.0.2:7947"]).start() for host in hosts]
+    for node in nodes:
+        wait_for(lambda node=node: node.ready() and node.api("status")["link_rate"], 30, f"{node.name} has tested its link")
+    for number, (publisher, taker) in enumerate([nodes, nodes[::-1]] * 2):
+        source = write_tree(context.scratch.dir(f"source{number}"), {"weights": os.urandom(2 * MIB)})
+        run(publisher, "publish", source, f"{NAME}{number}", "--all")
+        copy = context.scratch.dir(f"copy{number}")
+        run(taker, "get", f"{NAME}{number}", "-o", copy)
+        expect_equal(describe_tree(copy), describe_tree(source), "the copy")
 
 
 @case("killing the command or its daemon at any moment leaves the old or the new version, whole")
