@@ -4,6 +4,8 @@
 
 #include "base/text.hpp"
 
+#include <algorithm>
+
 namespace waggle::mirror {
 
 bool names_model(std::string_view typed) {
@@ -37,6 +39,10 @@ ContentName read_content_name(std::string_view typed) {
   }
   std::string problem;
   if (const auto image = ImageName::parse(typed, &problem)) return *image;
+  // The Hub's names have capitals, which those of images cannot have.
+  const std::string model = "hf:" + std::string(trim_pasted(typed));
+  if (std::ranges::count(typed, '/') == 1 && !typed.contains(':') && ModelReference::parse(model))
+    problem += "; for a Hugging Face model, write " + model;
   return "not an image name: " + problem;
 }
 

@@ -248,9 +248,12 @@ void HttpConnection::take_request() {
 }
 
 asio::awaitable<void> HttpConnection::answer() {
-  if (!allowed_)
-    co_return co_await refuse(
-        403, "this client address is not allowed; add it to mirror.allow or huggingface.allow");
+  if (!allowed_) {
+    const std::string message = "this client address is not allowed; add " +
+                                (request.client ? request.client->address_string() : "it") +
+                                " to mirror.allow or huggingface.allow";
+    co_return co_await refuse(403, message);
+  }
   if (shared_->config.certificate && !request.is_tls && request.client &&
       !request.client->is_loopback())
     co_return co_await refuse(400, "this port requires TLS; use https:// instead of http://");
@@ -338,7 +341,9 @@ asio::awaitable<void> HttpConnection::refuse(unsigned status, std::string_view m
   HttpResponseHead head;
   head.status = status;
   head.headers = {{"Content-Type", shared_->config.error_content_type},
-                  {"X-Waggle-Source", "local"}};
+                  {"X-Waggle-Source", "local"},
+                  // The answer to HEAD has no body. huggingface_hub shows this header.
+                  {"X-Error-Message", std::string(message)}};
   co_await respond(std::move(head), shared_->error_body(status, message));
   co_await flush_head(false);
 }

@@ -124,7 +124,8 @@ void check_disks(ConfigResult& result) {
     if (places[i] == data_dir || known.find(entries[i]) || missing_mount_of(entries[i])) continue;
     if (const std::string problem = directory_problem(entries[i], true); !problem.empty())
       result.fail("cache.disks", "cannot use " + entries[i] + ": " + problem +
-                                     "; waggled's user must be able to write there");
+                                     "; waggled's user must be able to write there, which under "
+                                     "systemd also needs ReadWritePaths=");
   }
 }
 

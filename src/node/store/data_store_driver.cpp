@@ -89,7 +89,10 @@ void DataStore::open_disks(const ConfigResult& config) {
         missing_mount_of(path))
       continue;
     known_->set(path, std::nullopt);
-    fail_key(config, "cache.disks", refusal + "; waggled's user must be able to write there");
+    fail_key(config, "cache.disks",
+             refusal +
+                 "; waggled's user must be able to write there, which under systemd also needs "
+                 "ReadWritePaths=");
   }
 }
 

@@ -16,6 +16,15 @@ TEST_SUITE("naming/content_name") {
     CHECK(std::holds_alternative<std::string>(read_content_name("/etc")));
   }
 
+  TEST_CASE("the problem of a model's name without hf: suggests that prefix") {
+    const auto suggests = [](const char* typed) {
+      return std::get<std::string>(read_content_name(typed)).contains(std::string("hf:") + typed);
+    };
+    CHECK(suggests("Qwen/Qwen3-8B"));
+    CHECK(!suggests("ghcr.io/Team/app"));
+    CHECK(!suggests("Team/app:v1"));
+  }
+
   TEST_CASE("a name means its own revision, its commit, or the objects below its prefix") {
     const auto means = [](const std::string& typed, const char* name, const std::string& version) {
       return is_named_by(read_content_name(typed), name, version);

@@ -8,6 +8,7 @@ from harness.clients.basic import http_get, http_request
 from harness.clients.hub_clients import bearer, expect_snapshot, file_url, model_files, wait_until_served
 from harness.mocks.mock_hub import MockHub
 from harness.network.namespace import enter_private_network
+from harness.network.lan import Lan
 from harness.nodes.cluster import Cluster
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
@@ -111,6 +112,18 @@ def _(context):
     expect_equal([place for place, content in places.items() if any(token.encode() in content for token in tokens)], [],
                  "places that hold a token")
     expect_equal({request.token for request in hub.requests if request.port == "cdn"}, {""}, "tokens at the CDN")
+
+
+@case("a HEAD from an address that is not allowed names that address in the header that huggingface_hub shows")
+def _(context):
+    lan = Lan(context.scratch)
+    wire = lan.switch("wire")
+    host, client = (lan.host(f"n{number}", (wire, [f"10.9.0.{number}/24"])) for number in (1, 2))
+    config = {"huggingface": {"bind": ["10.9.0.1:30002"], "allow": ["10.8.0.0/24"], "endpoint": "http://127.0.0.1:9"}}
+    wait_for(lan.node(host, [], config).start().ready, 30, "the node is ready")
+    with client.inside():
+        answer = http_request("HEAD", "http://10.9.0.1:30002/org/model/resolve/main/config.json")
+    expect_equal((answer.status, "add 10.9.0.2 to" in answer.headers.get("x-error-message", "")), (403, True), "the refusal")
 
 
 @case("the node's token serves callers on loopback under access: open, only for reading, and can be replaced")
