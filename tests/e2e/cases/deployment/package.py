@@ -221,7 +221,7 @@ def _(context):
     expect_equal(others - glibc, set(), f"libraries of the system, of {libraries}")
     expect_units_run(machine)
     shutil.copy(tarball(), machine.path("/root/waggle.tar.gz"))
-    pid = machine.sh("systemctl stop waggled.socket waggled && systemctl start waggled && pidof waggled")
+    pid = machine.sh("systemctl disable --now waggled.socket && systemctl restart waggled && pidof waggled")
     machine.sh("cd /root && tar -xzf waggle.tar.gz && waggle-*/install.sh && rm -r waggle*")
     expect(machine.run("pidof", "waggled") != pid, "a daemon that ran without its socket unit was not restarted")
     machine.run("/usr/lib/waggle/uninstall.sh")
