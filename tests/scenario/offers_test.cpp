@@ -171,6 +171,15 @@ TEST_SUITE("scenario/offers") {
     }
   }
 
+  TEST_CASE("if only holders have the blob, every read ends") {
+    for (const std::uint64_t seed : sim::seeds(40)) {
+      auto plan =
+          sim::JobPlan::draw(seed, {.nodes_max = 5, .mib = 16, .holders = 1, .is_wide = true});
+      plan.lacks_origin = true;
+      check_ends(plan);
+    }
+  }
+
   TEST_CASE("a frozen node is not counted on for what it was fetching") { check_faults(71, 5s); }
   TEST_CASE("a frozen importer is not counted on") { check_faults(196, 6s); }
   TEST_CASE("a frozen holder does not keep a slower one from being used") {

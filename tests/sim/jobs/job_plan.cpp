@@ -184,6 +184,7 @@ void draw_files(Prng& prng, const JobChoices& choices, JobPlan& plan) {
 std::string describe_troubles(const JobPlan& plan) {
   std::string text;
   if (plan.zones_use_origin) text += ", fenced";
+  if (plan.lacks_origin) text += ", no origin";
   if (plan.slows_at_start) text += ", slow since the start";
   if (plan.link_delay) text += fmt::format(", delay {:.3f} s", to_seconds(*plan.link_delay));
   if (plan.connection_rate) text += ", capped requests";
@@ -305,6 +306,7 @@ SwarmWorldConfig JobPlan::world_config() const {
                           .mesh_members = 64,
                           .zones_use_origin = zones_use_origin,
                           .tests_links = true};
+  config.origin_lacks_blobs = lacks_origin;
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     if (const auto rate = nodes[i].stated_rate) config.stated_rates[i] = *rate;
     if (nodes[i].is_keyless) config.keyless.insert(i);

@@ -109,6 +109,7 @@ struct JobPlan {
   bool has_segments = false;      ///< the files are the segments of an S3 object
   std::size_t idle_count = 0;     ///< further members, which neither hold nor read
   double stall_share = 0;      ///< of the sends on a busy uplink: their connection stops for 200 ms
+  bool lacks_origin = false;   ///< only the holders have the blob
   bool has_hardships = false;  ///< see draw_hardships
   std::optional<Duration> link_delay{};     ///< one way
   std::optional<double> connection_rate{};  ///< the origin's limit for each request [bytes/s]

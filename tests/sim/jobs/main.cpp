@@ -23,6 +23,7 @@ constexpr const char* usage = R"(usage: sim_jobs SEED[-LAST] [options]
   --stops        the readers are stopped at random moments, and ask again
   --faults       one or two nodes crash, freeze or send wrong bytes
   --hardships    narrow, long, misstated or collapsing links; a slow origin; keyless nodes
+  --no-origin    the origin of a job with holders lacks the blob, as for a publication
   --json         prints each job and its bounds for `./dev bench jobs`, and plays nothing
   --wide         also draws stalls, up to 256 nodes, idle members, layers and segments
   --nodes-max=N  draws up to N nodes instead of 16
@@ -44,7 +45,7 @@ constexpr Duration first_byte = std::chrono::seconds(8);
 struct Options {
   std::uint64_t first = 1, last = 0;
   bool table = false, trace = false, quiet = false, stops = false, faults = false, json = false;
-  bool hardships = false;
+  bool hardships = false, lacks_origin = false;
   JobChoices choices;
 };
 
@@ -87,6 +88,7 @@ bool parse_argument(std::string_view text, Options& options) {
   if (text == "--stops") return options.stops = true;
   if (text == "--faults") return options.faults = true;
   if (text == "--hardships") return options.hardships = true;
+  if (text == "--no-origin") return options.lacks_origin = true;
   if (text == "--json") return options.json = true;
   if (text == "--wide") return options.choices.is_wide = true;
   if (text == "--quiet") return options.quiet = true;
@@ -242,6 +244,8 @@ int main(int count, char** arguments) {
     if (options.stops) plan.draw_stops();
     if (options.faults) plan.draw_faults();
     if (options.hardships) plan.draw_hardships();
+    plan.lacks_origin =
+        options.lacks_origin && std::ranges::any_of(plan.nodes, &JobNode::is_holder);
     if (!options.quiet) fmt::print("{}\n", plan.describe());
     const JobResult result = run_job(plan, options.trace);
     summary.add(plan, result);

@@ -32,6 +32,8 @@ void SwarmNode::run(const transfer::StartFetch& start) {
   fetch.at = fetch.read_at = start.offset;
   const std::uint64_t length = start.length == 0 ? limits::extent_bytes : start.length;
   fetch.stop = std::min(fetch.blob.size, start.offset + length);
+  if (world_.config_.origin_lacks_blobs)
+    return after({}, [id = start.fetch](SwarmNode& node) { node.ended(id, Kind::not_found); });
   const int logins = world_.config_.is_private && !has_token_ ? 2 : 0;
   if (world_.config_.keyless.contains(index_)) {
     ++world_.refused_logins_;

@@ -59,8 +59,9 @@ struct SwarmWorldConfig {
   /// The origin serves who has a token: a node's first request is answered 401, and asking for a
   /// token is another one.
   bool is_private = false;
-  std::set<NodeIndex> keyless{};                        ///< get no token
-  std::set<NodeIndex> prefetchers{};                    ///< all their reads are prefetches
+  bool origin_lacks_blobs = false;    ///< it answers 404 at once, as for a publication
+  std::set<NodeIndex> keyless{};      ///< get no token
+  std::set<NodeIndex> prefetchers{};  ///< all their reads are prefetches
   Duration first_byte = std::chrono::milliseconds(20);  ///< of the origin
   Duration news = std::chrono::milliseconds(75);        ///< from a commit until all know the holder
   Duration deaths = std::chrono::seconds(10);           ///< from a crash until all know
