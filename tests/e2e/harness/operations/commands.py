@@ -10,8 +10,7 @@ from ..runner.process import program_environment, stop_daemons, wait_for
 
 
 def environment(node, token=""):
-    plain = {name: value for name, value in program_environment().items() if not name.startswith(("HF_", "HUGGING_"))}
-    return {**plain, "HF_HOME": node.home, "HF_TOKEN": token}
+    return {**program_environment(), "HF_HOME": node.home, "HF_TOKEN": token}
 
 
 def run(node, *words, status=0, token="", prefix=()):

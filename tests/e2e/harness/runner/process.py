@@ -62,8 +62,9 @@ def private_net():
 
 
 def clean_environment():
-    """Without WAGGLE_* variables: waggled takes each of them for a configuration key. Without the clouds': real credentials."""
-    unwanted = ("WAGGLE_", "AWS_", "AZURE_", "GCE_", "GOOGLE_", "IDENTITY_")
+    """Without WAGGLE_* variables: waggled takes each of them for a configuration key. Without those of the clouds and
+    the Hub: real credentials, and settings that change what a client does."""
+    unwanted = ("WAGGLE_", "AWS_", "AZURE_", "GCE_", "GOOGLE_", "IDENTITY_", "HF_", "HUGGING_")
     return {name: value for name, value in os.environ.items() if not name.startswith(unwanted)}
 
 
