@@ -5,14 +5,14 @@ import argparse
 import dataclasses
 import json
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-RESULTS, CHART = "bench/results/jobs.jsonl", "docs/images/speed.svg"
-WIDTH, HEIGHT, MARGIN = 760, 322, 20
-FIRST_GROUP_TOP, GROUP_HEIGHT, ROW_HEIGHT, BAR_HEIGHT, BAR_WIDTH_MAX = 104, 96, 27, 20, 230
+RESULTS, CHART = "bench/results/chart.jsonl", "docs/images/speed.svg"
+WIDTH, HEIGHT, MARGIN = 760, 490, 20
+FIRST_GROUP_TOP, GROUP_HEIGHT, ROW_HEIGHT, BAR_HEIGHT, BAR_WIDTH_MAX = 104, 90, 26, 20, 230
 # The chart has its own background, because a page's theme can differ from the browser's.
 STYLE = """<style>
 text { font: 14px Helvetica, Arial, sans-serif; fill: #1f2328 }
@@ -28,26 +28,33 @@ Result = dict[str, Any]
 @dataclasses.dataclass(frozen=True)
 class Panel:
     heading: str
-    field: str
+    value: Callable[[Result, str], float]  # of a row, and of the side with that prefix
     number_format: str
     left: int
 
 
-PANELS = (Panel("Time until the last node has it", "seconds", "{:.1f} s", 140),
-          Panel("Copies that the origin sends", "copies", "{:.2f}", 465))
+def slowest_seconds(row: Result, prefix: str) -> float:
+    """From the node's own start. `slowest` and `time` are both multiples of the bound."""
+    return float(row[prefix + "slowest"] * row[prefix + "seconds"] / row[prefix + "time"])
+
+
+PANELS = (Panel("Time of the slowest node", slowest_seconds, "{:.1f} s", 140),
+          Panel("Copies that the origin sends", lambda row, prefix: row[prefix + "copies"], "{:.2f}", 465))
 # The label, the CSS class, and the prefix of the result's fields.
 SIDES = (("without waggle", "direct", "direct_"), ("with waggle", "waggle", ""))
+JOBS = {"jobs/image": "{nodes} nodes start together", "jobs/rollout-cold-image": "A rollout to {nodes} nodes in three zones"}
 
 
 def read_results(path: Path) -> list[Result]:
-    """Returns the `image` row with a scarce origin, and then with an unlimited one."""
-    rows = [row for row in map(json.loads, path.read_text().splitlines()) if row["name"] == "jobs/image"]
-    if ["origin_mbit" in row["params"] for row in rows] != [True, False]:
-        raise ValueError("expected one line of jobs/image with a limited origin, and then one with an unlimited origin")
-    scarce, unlimited = (row["params"] for row in rows)
-    if {key: value for key, value in scarce.items() if key != "origin_mbit"} != unlimited:
-        raise ValueError("the two lines differ in more than the origin's link")
-    if scarce["runs"] != scarce["direct_runs"]:
+    """Returns each job's row with a scarce origin, and then with an unlimited one."""
+    rows = [row for row in map(json.loads, path.read_text().splitlines()) if row["name"] in JOBS]
+    expected = [(name, is_scarce) for name in JOBS for is_scarce in (True, False)]
+    if [(row["name"], "origin_mbit" in row["params"]) for row in rows] != expected:
+        raise ValueError(f"expected a line with a limited and then one with an unlimited origin, for {' and '.join(JOBS)}")
+    shared = [{key: value for key, value in row["params"].items() if key not in ("origin_mbit", "nodes")} for row in rows]
+    if any(params != shared[0] for params in shared):
+        raise ValueError("the lines differ in more than the origin's link and the number of nodes")
+    if shared[0]["runs"] != shared[0]["direct_runs"]:
         raise ValueError("--runs and --direct-runs differ")
     return rows
 
@@ -56,33 +63,38 @@ def text(x: float, y: float, content: str, css_class: str = "label") -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}" class="{css_class}">{content}</text>'
 
 
-def origin_of(row: Result) -> str:
-    mbit = row["params"].get("origin_mbit")
-    return f"Scarce origin: {mbit} Mb/s, shared by all nodes" if mbit else "Unlimited origin"
+def heading_of(row: Result) -> str:
+    origin = "scarce" if "origin_mbit" in row["params"] else "unlimited"
+    return f"{JOBS[row['name']].format(**row['params'])}, {origin} origin"
 
 
 def describe(row: Result) -> str:
-    sides = (f"{row[prefix + 'seconds']:.1f} s and {row[prefix + 'copies']:.2f} copies {label}" for label, _, prefix in SIDES)
-    return f"{origin_of(row)}. {'; '.join(sides)}."
+    sides = (f"{slowest_seconds(row, prefix):.1f} s and {row[prefix + 'copies']:.2f} copies {label}"
+             for label, _, prefix in SIDES)
+    return f"{heading_of(row)}: {'; '.join(sides)}."
 
 
 def draw_group(row: Result, top: int, largest: dict[Panel, float]) -> Iterator[str]:
-    yield text(MARGIN, top, origin_of(row), "group")
+    yield text(MARGIN, top, heading_of(row), "group")
     for number, (label, css_class, prefix) in enumerate(SIDES, 1):
         baseline = top + number * ROW_HEIGHT
         yield text(MARGIN, baseline, label)
         for panel in PANELS:
-            value = row[prefix + panel.field]
+            value = panel.value(row, prefix)
             width = BAR_WIDTH_MAX * value / largest[panel]
+            figure = panel.number_format.format(value)
+            if panel is PANELS[-1] and not prefix and "crossed" in row:
+                figure += f", and {row['crossed']:.1f} between zones"
             yield f'<rect x="{panel.left}" y="{baseline - 15}" width="{width:.1f}" height="{BAR_HEIGHT}" class="{css_class}"/>'
-            yield text(panel.left + width + 7, baseline, panel.number_format.format(value))
+            yield text(panel.left + width + 7, baseline, figure)
 
 
 def draw(rows: list[Result]) -> str:
     params = rows[0]["params"]
-    title = f"{params['nodes']} nodes pull the same new image of {params['mib']} MiB"
-    method = f"Shorter is better. Each node has a link of {params['mbit']} Mb/s. Medians of {params['runs']} runs on one machine."
-    largest = {panel: max(row[prefix + panel.field] for row in rows for _, _, prefix in SIDES) for panel in PANELS}
+    title = f"All nodes pull the same new image of {params['mib']} MiB"
+    method = (f"Shorter is better. Nodes have links of {params['mbit']} Mb/s, and the scarce origin one of "
+              f"{params['origin_mbit']} Mb/s. Medians of {params['runs']} runs on one machine.")
+    largest = {panel: max(panel.value(row, prefix) for row in rows for _, _, prefix in SIDES) for panel in PANELS}
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{HEIGHT}" viewBox="0 0 {WIDTH} {HEIGHT}">',
              f"<title>{title}</title>", f"<desc>{' '.join(map(describe, rows))}</desc>", STYLE,
              f'<rect x="0.5" y="0.5" width="{WIDTH - 1}" height="{HEIGHT - 1}" rx="6" class="card"/>',
