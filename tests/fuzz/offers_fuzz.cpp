@@ -204,8 +204,8 @@ class World {
     const auto cells_if = [&](unsigned bit) { return (bits & bit) != 0 ? cells : CellSet(); };
     tell(NeedMessage{key_->tag(), cells, cells, CellSet(run_of(bits, flags_ * 8)), cells_if(1),
                      cells_if(2), cells_if(4), std::min(1U << flags_, piece_cells_max),
-                     bits % 5 == 1, bits % 7 == 1, bits % 3 == 1, (bits & 8U) != 0,
-                     (bits & 16U) != 0});
+                     static_cast<NeedPriority>(bits % 5 % 3), bits % 7 == 1, bits % 3 == 1,
+                     (bits & 8U) != 0, (bits & 16U) != 0});
   }
   void offer(const CellSet& cells, unsigned rare) {
     tell(

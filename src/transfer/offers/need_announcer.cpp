@@ -13,6 +13,11 @@ constexpr int needs_per_cell = 3;
 /// The unused part of that allowance is saved for so long.
 constexpr Duration need_burst = std::chrono::milliseconds(100);
 
+NeedPriority priority_of(const ReaderSet& readers) {
+  if (readers.are_all_prefetch()) return NeedPriority::prefetch;
+  return readers.are_all_ahead() ? NeedPriority::ahead : NeedPriority::awaited;
+}
+
 }  // namespace
 
 NeedAnnouncer::NeedAnnouncer(const BlobState& blob, const ReaderSet& readers,
@@ -84,8 +89,8 @@ void NeedAnnouncer::review_peers(TimePoint now) {
 }
 
 void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
-  const bool is_prefetch = !readers_.is_awaited();
-  to_all = std::exchange(was_prefetch_, is_prefetch) != is_prefetch || to_all;
+  const NeedPriority priority = priority_of(readers_);
+  to_all = std::exchange(priority_, priority) != priority || to_all;
   to_all = std::exchange(could_fetch_, can_fetch) != can_fetch || to_all;
   to_all = std::exchange(accused_, doubts_.accused()) != doubts_.accused() || to_all;
   is_due_ = is_due_ || to_all;
@@ -103,7 +108,7 @@ void NeedAnnouncer::announce(TimePoint now, bool to_all, bool can_fetch) {
                       .importing = imports_.leased() - demand_.secured(),
                       .overdue = demand_.overdue(),
                       .piece_cells = piece_cells(),
-                      .is_prefetch = is_prefetch,
+                      .priority = priority,
                       .is_partial = readers_.are_partial(),
                       .is_in_order = readers_.are_in_order(),
                       .can_fetch = can_fetch,

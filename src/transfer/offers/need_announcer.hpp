@@ -73,7 +73,8 @@ class NeedAnnouncer {
   TimePoint ready_at_{};
   bool has_holder_ = false;
   bool has_level_holder_ = false;  ///< one that is not slower than this node
-  bool was_prefetch_ = false, could_fetch_ = false, is_listening_ = false;
+  NeedPriority priority_ = NeedPriority::awaited;
+  bool could_fetch_ = false, is_listening_ = false;
   ShortName accused_ = 0;
 };
 

@@ -15,6 +15,13 @@ using Generation = std::uint8_t;
 inline constexpr Generation generation_max = 13;
 inline constexpr std::uint32_t piece_cells_max = limits::wide_frame_bytes_max / cell_bytes;
 
+/// Of a node's most urgent reader.
+enum class NeedPriority : std::uint8_t {
+  awaited,
+  ahead,  ///< its client is still reading an earlier segment of the same object
+  prefetch,
+};
+
 /// What the sender wants of the receiver. It replaces the sender's earlier statement.
 struct NeedMessage {
   SwarmTag tag;
@@ -25,7 +32,7 @@ struct NeedMessage {
   CellSet overdue{};              ///< a reader has waited long for these
   CellSet verified_only{};        ///< these are wanted only from a verified chunk
   std::uint32_t piece_cells = 1;  ///< the most that it takes at once; a power of two
-  bool is_prefetch = false;
+  NeedPriority priority = NeedPriority::awaited;
   bool is_partial = false;    ///< see WantState
   bool is_in_order = false;   ///< see WantRangesMessage
   bool can_fetch = false;     ///< the origin has neither refused nor failed it

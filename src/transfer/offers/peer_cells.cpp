@@ -31,7 +31,8 @@ bool is_surely_slow(const StatusBoard& board) {
 void PeerCells::set(TimePoint now, const NodeId& node, const NeedMessage& message) {
   Entry& entry = by_peer_[node];
   if (entry.is_listening && message.is_listening) ++listener_statements_;
-  const CellSet wanted = message.can_fetch && !message.is_prefetch ? message.wanted : CellSet();
+  const bool is_awaited = message.priority == NeedPriority::awaited;
+  const CellSet wanted = message.can_fetch && is_awaited ? message.wanted : CellSet();
   const bool is_refused = !message.can_fetch && is_slower(board_.own(), board_.of(node)) &&
                           refused_.size() < refusals_max;
   const bool accuses = message.accused == short_name(node_.id());

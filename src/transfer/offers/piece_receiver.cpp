@@ -101,7 +101,7 @@ bool PieceReceiver::make_room(TimePoint now, OfferedPiece offered, bool is_far) 
   using enum TakeWindow::Part;
   TakeWindow::Part part = is_awaited && !is_far ? awaited : later;
   // The time that the source of a first copy is idle is lost for all nodes.
-  if (offered.generation <= 1 && readers_.is_awaited()) part = first;
+  if (offered.generation <= 1 && !readers_.are_all_prefetch()) part = first;
   // With less, a node that fetches a part of the blob falls behind the others for good.
   if (!demand_.fetching().empty()) part = later;
   if (window_.is_reserved(now)) part = spare;

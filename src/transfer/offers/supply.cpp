@@ -94,7 +94,7 @@ void Supply::set_taker(SessionId session, const TakerLink& link, const NeedMessa
   }
   taker->link = &link;
   taker->piece_cells = std::min(piece_cells, message.piece_cells);
-  taker->is_prefetch = message.is_prefetch;
+  taker->priority = message.priority;
   // A liar is convicted by the second copy of a failed chunk, so that must not wait behind its
   // further bytes. A taker that doubts this node names all cells.
   const bool is_doubted = message.verified_only.contains(cells_max - 1);
@@ -108,7 +108,8 @@ void Supply::set_need(SessionId session, CellSet need) {
   Taker* taker = find_taker(takers_, session);
   if (taker == nullptr) return;
   taker->need = std::move(need);
-  taker->awaited_end = awaited_end(taker->need, taker->piece_cells);
+  const bool is_ahead = taker->priority == NeedPriority::ahead;
+  taker->awaited_end = is_ahead ? 0 : awaited_end(taker->need, taker->piece_cells);
   taker->need_count = taker->need.count();
   overdue_count_ -= taker->has_overdue ? 1 : 0;
   taker->has_overdue = taker->overdue.first_in(taker->need).has_value();
@@ -134,7 +135,7 @@ CellSet Supply::reserved() const {
   if (at_most_.front().empty()) return reserved;
   for (const Taker& taker : takers_) {
     if (taker.link->is_far || taker.link->is_slower || taker.link->is_silent) continue;
-    const bool has_room = !taker.is_prefetch && taker.link->full_count == 0;
+    const bool has_room = taker.priority != NeedPriority::prefetch && taker.link->full_count == 0;
     const Cell end = has_room ? cells_max : taker.awaited_end;
     if (has_any(taker.need, at_most_.front(), end))
       reserved = reserved | (taker.need & CellSet({0, end}));
@@ -196,7 +197,7 @@ std::optional<Supply::Rank> Supply::rank_of(const Taker& taker, const CellSet& n
   if (link.is_slower) rank.step += slow_taker_penalty;
   if (taker.is_accused) rank.step = std::max(rank.step, first_copy + 1);
   if (rank.step > first_copy) rank.load = link.load;
-  if (taker.is_prefetch) rank.urgency = Urgency::prefetch;
+  if (taker.priority == NeedPriority::prefetch) rank.urgency = Urgency::prefetch;
   return rank;
 }
 

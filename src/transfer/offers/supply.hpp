@@ -103,7 +103,7 @@ class Supply {
     Cell awaited_end = 0;
     std::uint64_t need_count = 0;
     std::uint32_t piece_cells = 1;
-    bool is_prefetch = false;
+    NeedPriority priority = NeedPriority::awaited;
     bool has_overdue = false, has_verified_only = false;
     CellSet need{}, overdue{}, verified_only{};
     bool is_accused = false;

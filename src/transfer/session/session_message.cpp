@@ -11,6 +11,7 @@
 #include <bit>
 #include <span>
 #include <type_traits>
+#include <utility>
 
 namespace waggle::transfer {
 namespace {
@@ -146,7 +147,7 @@ class Encoder {
         .bin(m.expected.to_wire())
         .bin(m.importing.to_wire());
     out_.bin(m.overdue.to_wire()).bin(m.verified_only.to_wire()).uint(m.piece_cells);
-    out_.boolean(m.is_prefetch).boolean(m.is_partial).boolean(m.is_in_order);
+    out_.uint(std::to_underlying(m.priority)).boolean(m.is_partial).boolean(m.is_in_order);
     return out_.boolean(m.can_fetch).boolean(m.is_listening).uint(m.accused).take();
   }
   Bytes operator()(const OfferMessage& m) {
@@ -355,11 +356,25 @@ CellRun get_piece(MsgReader& in) {
   return {first, first + get_u32(in, std::min(piece_cells_max, cells_max - first))};
 }
 
+NeedPriority get_priority(MsgReader& in) {
+  return static_cast<NeedPriority>(in.uint(std::to_underlying(NeedPriority::prefetch)));
+}
+
 NeedMessage get_need(MsgReader& in, const SwarmTag& tag) {
-  NeedMessage m{tag,           get_cells(in),          get_cells(in), get_cells(in),
-                get_cells(in), get_cells(in),          get_cells(in), get_u32(in, piece_cells_max),
-                in.boolean(),  in.boolean(),           in.boolean(),  in.boolean(),
-                in.boolean(),  get_u32(in, UINT32_MAX)};
+  NeedMessage m{tag,
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_cells(in),
+                get_u32(in, piece_cells_max),
+                get_priority(in),
+                in.boolean(),
+                in.boolean(),
+                in.boolean(),
+                in.boolean(),
+                get_u32(in, UINT32_MAX)};
   if (in.ok() && !std::has_single_bit(m.piece_cells)) in.fail(BaseError::malformed);
   return m;
 }

@@ -48,7 +48,7 @@ TEST_SUITE("transfer/supply") {
 
   TEST_CASE_FIXTURE(SupplyRig,
                     "overdue cells go before awaited ones, and those before a prefetch") {
-    need(first, {0, 10}, {.is_prefetch = true});
+    need(first, {0, 10}, {.priority = NeedPriority::prefetch});
     need(second, {20, 30}, {.overdue = CellSet({25, 26})});
     CHECK(next().message.rarest.front().cells == CellRun{25, 26});
     for (int i = 0; i < 9; ++i) CHECK(next().session == second);
@@ -104,6 +104,20 @@ TEST_SUITE("transfer/supply") {
     need(first, {0, 100});
     need(second, {0, 1000});
     CHECK(next().message.rarest.front().cells == CellRun{900, 901});
+  }
+
+  TEST_CASE_FIXTURE(SupplyRig, "a segment that is read ahead ranks like the far end of a blob") {
+    const auto rank = [&](NeedPriority priority, Generation generation) {
+      supply.remove({0, 1000});
+      supply.add({0, 10}, generation);
+      need(first, {0, 10}, {.priority = priority});
+      return supply.choose(now, ready_at).value().rank;
+    };
+    using enum NeedPriority;
+    CHECK(rank(awaited, 0) < rank(ahead, 0));
+    CHECK(rank(ahead, 0) < rank(awaited, 1));
+    CHECK(rank(awaited, generation_max) < rank(ahead, 1));
+    CHECK(rank(ahead, generation_max) < rank(prefetch, 0));
   }
 
   TEST_CASE_FIXTURE(SupplyRig, "a taker that had no room gets one offer at a time") {

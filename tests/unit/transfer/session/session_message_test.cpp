@@ -71,9 +71,13 @@ TEST_SUITE("transfer/session_message") {
     check_golden(
         NeedMessage{
             .tag = tag(), .need = words, .overdue = ragged, .piece_cells = 4, .is_partial = true},
-        "9f14" + tag_msg + words_hex + "c400c400c400" + ragged_hex + "c40004c2c3c2c2c200");
-    check_golden(NeedMessage{.tag = tag(), .need = {}, .is_listening = true, .accused = 0x01020304},
-                 "9f14" + tag_msg + times("c400", 6) + "01c2c2c2c2c3ce01020304");
+        "9f14" + tag_msg + words_hex + "c400c400c400" + ragged_hex + "c4000400c3c2c2c200");
+    check_golden(NeedMessage{.tag = tag(),
+                             .need = {},
+                             .priority = NeedPriority::prefetch,
+                             .is_listening = true,
+                             .accused = 0x01020304},
+                 "9f14" + tag_msg + times("c400", 6) + "0102c2c2c2c3ce01020304");
     check_golden(CastMessage{tag(), 1024 * 1024, words},
                  "9418" + tag_msg + "ce00100000" + words_hex);
     CHECK(decodes(CastMessage{tag(), limits::blob_bytes_max, {}}));
