@@ -57,6 +57,10 @@ struct ListedModel {
                                                                    const ModelRequest* request,
                                                                    ListedModel* listed);
 
+/// With --offline, no node is known to have a file. It is tried again, because the index gets the
+/// blobs of a member up to 2 s after that member has returned.
+[[nodiscard]] Trouble unpinned_file();
+
 /// Why an answer of the Hub is of no use; nullopt for a 200.
 [[nodiscard]] JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer,
                                      const mirror::HubRoute& route, const ModelJobDeps& deps,

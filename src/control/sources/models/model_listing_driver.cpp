@@ -220,10 +220,12 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
   co_return "";
 }
 
+Trouble unpinned_file() { return {std::string(unpinned_problem), Trouble::Retry::later}; }
+
 JobOutcome hub_trouble(const Result<mirror::HubAnswer>& answer, const mirror::HubRoute& route,
                        const ModelJobDeps& deps, const mirror::HubCaller& caller) {
   const mirror::HubEndpoint& hub = deps.hub.endpoint();
-  if (!answer && caller.is_offline) return std::string(unpinned_problem);
+  if (!answer && caller.is_offline) return unpinned_file();
   if (!answer)
     return Trouble(hub.url() + ": " + answer.error().message(), cause_of(answer.error()),
                    retry_after_origin(answer.error()));

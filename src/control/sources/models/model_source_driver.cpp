@@ -235,7 +235,7 @@ class ModelSource final : public JobSource {
     if (import_ && fetch->is_first_attempt()) co_await import_file(fetch, &file, &blob);
     JobOutcome outcome = co_await fetch->read(blob);
     if (!outcome || !outcome->error) co_return outcome;
-    if (job_.options.is_offline) co_return std::string(unpinned_problem);
+    if (job_.options.is_offline) co_return unpinned_file();
     // The Hub has just approved the file, so it is its storage that refuses.
     if (outcome->retry == Trouble::Retry::once) outcome->retry = Trouble::Retry::later;
     outcome->pause = deps_.hub.endpoint().pause_left(request_.caller.scope());
