@@ -135,7 +135,7 @@ for ending, settings in (("a crash", {}), ("a crash, for a file that does not fi
     def _(context, is_crash=ending != "SIGTERM", config=settings):
         hub, repo, node = start(context, config, size=SIZE, gated=True, readers={"hf_reader"})
         repo.commit({WEIGHTS: repo.files()[WEIGHTS]})
-        hub.hold_beyond(13 * MIB)
+        hub.hold_beyond(20 * MIB)  # hf_xet asks for four terms at a time, in any order, so at most three may stall
         client = HubClient(context.scratch, "2", node.huggingface, "hf_reader")
         download = in_background(expect_by_xet, client, hub, repo)
         client.wait_for_partial_file()
