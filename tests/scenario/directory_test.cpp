@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <memory>
+#include <set>
 #include <vector>
 
 using namespace waggle;
@@ -85,6 +86,13 @@ class DirectoryCluster {
     sim_.run_for(3s);
     return count;
   }
+  /// The nodes that this one takes for the home of some object.
+  [[nodiscard]] std::size_t count_homes(sim::NodeIndex index) {
+    std::set<NodeId> homes;
+    for (std::uint64_t object = 0; object < object_count_; ++object)
+      homes.insert(nodes_[index]->core().home_of(sim_.now(), mix_seed(object)));
+    return homes.size();
+  }
   [[nodiscard]] std::size_t largest_table() const {
     std::size_t largest = 0;
     for (const auto& member : nodes_) {
@@ -154,5 +162,16 @@ TEST_SUITE("scenario/directory") {
     CHECK(cluster.count_listed() == on_live_nodes(objects));
     CHECK(cluster.count_found(sample) == on_live_nodes(sample));
     if (nodes > 8) MESSAGE("largest table: ", largest, " entries; a join moved ", moved);
+  }
+
+  TEST_CASE("a node that has been alone turns to the first other member at once") {
+    DirectoryCluster cluster(1, 100);
+    sim::Simulator& simulator = cluster.simulator();
+    simulator.start_node(1);
+    while (simulator.node(0)->core().gossip().registrar_candidates().size() == 1) {
+      REQUIRE(cluster.count_homes(0) == 1);
+      simulator.run_for(1ms);
+    }
+    CHECK(cluster.count_homes(0) == 2);
   }
 }

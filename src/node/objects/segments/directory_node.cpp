@@ -12,7 +12,8 @@
 namespace waggle::node {
 namespace {
 
-constexpr Duration directory_members_age_max = std::chrono::milliseconds(50);
+/// A refresh reads all members, so refreshes are so far apart for each one: 50 ms among 1,000.
+constexpr Duration directory_refresh_gap = std::chrono::microseconds(50);
 /// For so long after a change of members, holders may not have told a new home their keys.
 constexpr Duration directory_settling_time = std::chrono::seconds(10);
 /// Repairs what lost messages and displaced entries have left out. The homes take turns.
@@ -231,10 +232,11 @@ bool DirectoryNode::is_in_own_zone(const NodeId& node) const {
 }
 
 void DirectoryNode::refresh_members(TimePoint now) {
-  if (refreshed_at_ && now - *refreshed_at_ < directory_members_age_max) return;
+  if (members_version_ == gossip_.members_version()) return;
+  const auto member_count = static_cast<Duration::rep>(homes_.member_count());
+  if (refreshed_at_ && now - *refreshed_at_ < member_count * directory_refresh_gap) return;
   refreshed_at_ = now;
-  if (std::exchange(members_version_, gossip_.members_version()) == gossip_.members_version())
-    return;
+  members_version_ = gossip_.members_version();
   std::vector<DirectoryHomes::Member> members;
   do_all_take_part_ = true;
   for (const NodeId& node : gossip_.registrar_candidates()) {
