@@ -40,6 +40,7 @@ struct HubLookups::Flight {
   std::vector<Waiter> waiting;
   std::optional<Result<HubAnswer>> result;  ///< set while its body is being stored
   std::string limit_message{};              ///< of the last 429
+  bool is_replaced = false;                 ///< by a later flight, whose answer is newer
 };
 
 asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duration patience) {
@@ -47,7 +48,11 @@ asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duratio
   const TimePoint deadline = steady_now() + std::min(patience, question.pause_max);
   const std::string key = question.name + (question.is_forced ? " forced" : "");
   std::shared_ptr<Flight> flight = flights_[key];
-  if (flight && flight->result) co_return *flight->result;
+  if (flight && flight->result) {
+    if (!question.is_forced) co_return *flight->result;
+    // The branch may have moved while that answer has waited for the disk.
+    std::exchange(flight, nullptr)->is_replaced = true;
+  }
   // A job may be waiting out a long pause, about which the Hub can have changed its mind.
   const Duration pause = flight ? endpoint_.pause_left(question.quota) : Duration::zero();
   if (steady_now() + pause > deadline && endpoint_.hold_left(question.quota) == Duration::zero()) {
@@ -107,7 +112,7 @@ asio::awaitable<void> HubLookups::run(std::shared_ptr<Flight> flight) {
     }
     flight->turn_away(steady_now());
   }
-  flights_.erase(question.name + (question.is_forced ? " forced" : ""));
+  if (!flight->is_replaced) flights_.erase(question.name + (question.is_forced ? " forced" : ""));
 }
 
 asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
@@ -152,7 +157,7 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::adopt(std::shared_
     flight->answer(answer);
     co_await store_small_blob(&store_, question.owner, answer->body, answer->record.digest.value());
   }
-  share(question, answer);
+  if (!flight->is_replaced) share(question, answer);
   if (!is_throttled) co_return answer;
   flight->limit_message = answer->record.message;
   co_return std::nullopt;

@@ -11,11 +11,12 @@ from harness.clients.hub_clients import HubClient, file_url, hashes_in, hashes_o
 from harness.mocks.hub_content import Lfs
 from harness.mocks.mock_hub import MockHub, Response
 from harness.mocks.mock_registry import MockRegistry
+from harness.nodes.cluster import program
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import finish, restart, run, run_json, start, start_nodes
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
-from harness.runner.needs import needs_mounts
+from harness.runner.needs import needs_mounts, needs_preload
 from harness.runner.process import wait_for
 from harness.servers.objects import BACKED, Store
 from harness.servers.objects import start_nodes as start_object_nodes
@@ -149,6 +150,21 @@ def _(context):
     for command in [start(context, node, "warm", f"hf:{name}", "--mount", directory, "--replace") for name in names]:
         command.communicate(timeout=60)
     expect_equal(len(run_json(node, "mount")["mounts"]), 1, "the volumes")
+
+
+@case("a command gets the current commit while the Hub's answer to an earlier one waits for the disk")
+def _(context):
+    needs_preload()
+    hub, repo, (node,) = start_with_model(context)
+    run(node, "warm", MODEL)
+    node.stop()
+    node.start(env={"LD_PRELOAD": program("tests/slow_sync/slow_sync.so")}).wait_ready()
+    for options in ((), ("--pin",)):
+        commit = repo.commit(model_files())
+        start(context, node, "warm", MODEL, *options)
+        wait_for(lambda commit=commit: any(commit in request.path for request in list(hub.requests)), 30,
+                 "the command lists the current commit")
+    node.kill9()
 
 
 def keep_opening(path, has_ended):
