@@ -82,7 +82,7 @@ def _(context):
 def _(context):
     peak = peak_memory_bytes(read_on_all(context, 10_000)) / MIB
     print(f"  peak memory with 10,000 connections: {peak:.0f} MiB")
-    expect(peak < 256 or IS_SANITIZED, f"peak memory: {peak:.0f} MiB")
+    expect(peak < 256, f"peak memory: {peak:.0f} MiB")
 
 
 @case("busy S3 connections beyond the limit get 503, and the other ports keep working")
@@ -137,7 +137,7 @@ def _(context):
         each = (peak_memory_bytes(node) - before) / 1200 / 1024
         print(f"  {'with' if tls else 'without'} TLS: {each:.1f} KiB for each idle connection; {dict(outcomes)}")
         expect_equal(dict(outcomes), {"correct": 1200}, "reads")
-        expect(each < (48 if tls else 16) or IS_SANITIZED, f"{each:.0f} KiB for each idle connection")
+        expect(each < (48 if tls else 16), f"{each:.0f} KiB for each idle connection")
         node.stop()
 
 
