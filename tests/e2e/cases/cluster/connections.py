@@ -30,7 +30,7 @@ def start_pull_from_holder(context, pool, stops_registry=False):
     registry, nodes = shaped_cluster(context, 2, 5_000_000, each_connection=True)
     image = context.image(registry, 64 * MIB)
     http_pull(nodes[0].mirror, image)
-    wait_for(lambda: all((nodes[1].api(f"blobs/{digest}") or {}).get("holders") for digest in image.digests), 20,
+    wait_for(lambda: all(nodes[1].holders(digest) for digest in image.digests), 20,
              "the holder is known")
     before = registry.blob_bytes()
     if stops_registry:

@@ -57,7 +57,7 @@ def _(context):
     first.kill9()
     registry.stop()
     first.start().wait_ready()
-    wait_for(lambda: first.name in (second.api(f"blobs/{image.biggest.digest}") or {}).get("holders", []), 20,
+    wait_for(lambda: first.name in second.holders(image.biggest.digest), 20,
              "the second node knows the holder again")
     http_pull(first.mirror, image)
     expect_equal(first.source_bytes()["peer"] + first.source_bytes()["upstream"], 0, "bytes fetched again")

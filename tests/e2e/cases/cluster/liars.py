@@ -64,7 +64,7 @@ class Story:
         self.liar.terminate(20)
         self.start_liar()
         for node in self.honest:
-            wait_for(lambda node=node: (node.api(f"blobs/{self.image.biggest.digest}") or {}).get("holders"), 20,
+            wait_for(lambda node=node: node.holders(self.image.biggest.digest), 20,
                      f"{node.name} knows the holder")
 
     def warm(self, *nodes):
@@ -72,7 +72,7 @@ class Story:
         for node in nodes:
             http_pull(node.mirror, self.image)
         for node in self.honest:
-            wait_for(lambda node=node: len((node.api(f"blobs/{self.image.biggest.digest}") or {}).get("holders", []))
+            wait_for(lambda node=node: len(node.holders(self.image.biggest.digest))
                      >= len(nodes), 20, f"{node.name} knows the holders")
         self.registry.settle()
         self.before = self.registry.log.blob_bytes()

@@ -276,7 +276,7 @@ def _(context):
     weights = hub.add("org/model", {"weights": Lfs(os.urandom(3 * MIB))}).files()["weights"]
     digest = f"sha256:{weights.sha256}"
     User(context.scratch, first.huggingface, first, context.scratch.dir("other")).get("hf:org/model")
-    wait_for(lambda: (second.api(f"blobs/{digest}") or {}).get("holders"), 20, "the second node knows a holder")
+    wait_for(lambda: second.holders(digest), 20, "the second node knows a holder")
     user = User(context.scratch, second.mirror, second)
     expect_equal(user.get(digest, "-o", "blob")["fetched_bytes"], 3 * MIB, "bytes")
     expect_equal(user.get(digest, "-o", "blob")["source"], "present", "the second run")

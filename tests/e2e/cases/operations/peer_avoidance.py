@@ -15,7 +15,7 @@ SAMPLE_BYTES = 4096
 
 
 def wait_for_holder(node, digest):
-    wait_for(lambda: (node.api(f"blobs/{digest}") or {}).get("holders"), 20, f"{node.name} knows the holder")
+    wait_for(lambda: node.holders(digest), 20, f"{node.name} knows the holder")
 
 
 def upstream_bytes(registry, action):

@@ -44,7 +44,7 @@ def read_and_leave(content, node, count, headers):
 
 def wait_announced(nodes, digest, count):
     for node in nodes:
-        wait_for(lambda node=node: len((node.api(f"blobs/{digest}") or {}).get("holders", [])) >= count, 20,
+        wait_for(lambda node=node: len(node.holders(digest)) >= count, 20,
                  f"{node.name} knows {count} holders of {digest}")
 
 

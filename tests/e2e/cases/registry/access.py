@@ -45,7 +45,7 @@ def _(context):
                 expect_equal(answer.headers.get("www-authenticate"), direct.headers["www-authenticate"], what)
         got = http_get(blob_url(one, image), ann)
         expect_equal((got.status, len(got.body)), (200, image.biggest.size), f"{temperature}, with ann's token")
-        wait_for(lambda: (two.api(f"blobs/{image.biggest.digest}") or {}).get("holders"), 10, "the other knows")
+        wait_for(lambda: two.holders(image.biggest.digest), 10, "the other knows")
     registry.settle()
     sent = registry.log.blob_bytes()
     got = http_get(blob_url(two, image), ann)

@@ -65,7 +65,7 @@ def _(context):
     whole = http_get(blobs_url(node, store.url(path)))
     expect(whole.status == 200 and whole.body == content, f"the whole: {whole.status}")
     wait_for(lambda: (node.api(f"blobs/{digest}") or {}).get("complete"), 20, "the blob is complete")
-    wait_for(lambda: (other.api(f"blobs/{digest}") or {}).get("holders"), 10, "the other node knows")
+    wait_for(lambda: other.holders(digest), 10, "the other node knows")
     asked = store.hits()
     for reader, source in ((node, "local"), (other, "peer")):
         answer = ask(reader, store.url(path, "expired"), 5 * MIB, 5 * MIB + 99)

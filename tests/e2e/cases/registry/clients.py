@@ -187,7 +187,7 @@ def _(context):
     clients = [runtime(context, ContainerdWithCri, node.name, node, registry) for node in nodes]
     clients[0].pull(None, image, reference=":v1")
     for node in nodes[1:]:
-        wait_for(lambda node=node: all(nodes[0].name in (node.api(f"blobs/{digest}") or {}).get("holders", [])
+        wait_for(lambda node=node: all(nodes[0].name in node.holders(digest)
                                        for digest in image.digests), 20, f"{node.name} knows who has everything")
     registry.stop()
     registry.tokens.stop()

@@ -41,7 +41,7 @@ def _(context):
     cluster.wait_joined()
     present = {digest: body for digest, body in blobs.items() if body}
     for digest in present:
-        wait_for(lambda digest=digest: (second.api(f"blobs/{digest}") or {}).get("holders"), 20, "it is announced")
+        wait_for(lambda digest=digest: second.holders(digest), 20, "it is announced")
     expect_equal(registry.blob_bytes(), sum(map(len, present.values())), "bytes from the registry")
     registry.stop()
     resource.prlimit(second.process.pid, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
@@ -57,7 +57,7 @@ def _(context):
     expect_equal(failures(cluster.nodes[0], blobs), [], "at the first node")
     small = cluster.add({"cache": {"max_bytes": "2MiB"}}).start()
     cluster.wait_joined()
-    wait_for(lambda: (small.api(f"blobs/{digest_of(body)}") or {}).get("holders"), 20, "it is announced")
+    wait_for(lambda: small.holders(digest_of(body)), 20, "it is announced")
     expect_equal(failures(small, blobs), [], "at the node with the small cache")
 
 
@@ -75,6 +75,6 @@ def _(context):
         path.write_bytes(old)
     cluster.start(deadline=90)
     expect_equal(failures(full, blobs), [], "at the full node")
-    wait_for(lambda: (peer.api(f"blobs/{digest_of(body)}") or {}).get("holders"), 30, "it is announced")
+    wait_for(lambda: peer.holders(digest_of(body)), 30, "it is announced")
     registry.stop()
     expect_equal(failures(peer, blobs), [], "at the peer, without the registry")

@@ -128,7 +128,7 @@ def _(context):
         for blob in blobs:
             answer = http_get(f"{base}/{kind}/{blob.digest}", {"Authorization": basic("ann", "secret")})
             expect_equal(answer.status, 200, "status with the login")
-            wait_for(lambda blob=blob: (node.api(f"blobs/{blob.digest}") or {}).get("holders"), 20, "the blob is cached")
+            wait_for(lambda blob=blob: node.holders(blob.digest), 20, "the blob is cached")
         return [http_request(method, url, {"User-Agent": agent}).status
                 for method, agent in (("HEAD", "curl/7.88.1"), ("GET", "skopeo/1.9.3"))]
 

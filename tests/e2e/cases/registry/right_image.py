@@ -168,7 +168,7 @@ def _(context):
     first, *others = context.cluster(registry, 3, {"mirror": {"first_byte": "4s"}}).nodes
     containerd_behind(context, first, registry).pull(None, image, reference=":v1")
     for node, path in zip(others, ("/v2/", "/token"), strict=False):
-        wait_for(lambda node=node: (node.api(f"blobs/{image.biggest.digest}") or {}).get("holders"), 10, "announced")
+        wait_for(lambda node=node: node.holders(image.biggest.digest), 10, "announced")
         silent_at[0] = path
         client = containerd_behind(context, node, registry)
         client.pull(None, image, deadline=30, reference=":v1")

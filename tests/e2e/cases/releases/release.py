@@ -24,7 +24,7 @@ from harness.runner.cases import Skip, case, expect, expect_copies, expect_equal
 from harness.runner.process import Scratch, wait_for
 from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, s3, wait_cached, wait_same_index
 
-from .release_builds import (builds, close, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
+from .release_builds import (builds, close, execute, expect_no_blame, is_complete, is_first_release, read,
                              release_commit, switch, wait_complete, write)
 from .release_tour import Tour
 
@@ -205,7 +205,7 @@ def _(context):
         expect_equal(http_get(f"{source.mirror}/v2/team/app/manifests/{tag}?ns={HOST}").status, 200, tag)
         http_pull(source.mirror, image)
         for node in takers:
-            wait_for(lambda node=node, image=image: all(has_holders(node, digest) for digest in image.digests), 20,
+            wait_for(lambda node=node, image=image: all(node.holders(digest) for digest in image.digests), 20,
                      f"{node.name} knows who holds {tag}")
         before = registry.blob_bytes()
         http_pull(takers[0].mirror, image)

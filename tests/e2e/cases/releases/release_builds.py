@@ -99,10 +99,6 @@ def write(path, text):
     return path
 
 
-def has_holders(node, digest):
-    return (node.api(f"blobs/{digest}") or {}).get("holders")
-
-
 def is_complete(node, digest):
     return (node.api(f"blobs/{digest}") or {}).get("complete")
 

@@ -16,7 +16,7 @@ from harness.runner.cases import Context
 from harness.runner.process import wait_for
 from harness.servers.objects import BACKED, Store, s3
 
-from .release_builds import has_holders, is_first_release, release_version, wait_complete, write
+from .release_builds import is_first_release, release_version, wait_complete, write
 from .release_objects import completion
 
 UNKNOWN = digest_of(b"nobody has this")
@@ -103,7 +103,7 @@ class Tour:
 
     def fill_cache(self):
         http_pull(self._other.mirror, self._image)
-        wait_for(lambda: all(has_holders(self._node, digest) for digest in self._image.digests), 20, "it is announced")
+        wait_for(lambda: all(self._node.holders(digest) for digest in self._image.digests), 20, "it is announced")
         for line in ("--json warm IMAGE", "warm --pin IMAGE", f"warm {HOST}/no/such:v1"):
             self.command(line)
         wait_complete(self._node, self._image.digests)

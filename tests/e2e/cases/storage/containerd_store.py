@@ -46,7 +46,7 @@ def _(context):
     expect(one.metrics().total("waggle_cache_bytes", store="containerd") >= image.blob_bytes, "bytes in containerd's")
 
     registry.stop()
-    wait_for(lambda: (two.api(f"blobs/{image.biggest.digest}") or {}).get("holders"), 10, "the other node knows")
+    wait_for(lambda: two.holders(image.biggest.digest), 10, "the other node knows")
     answer = http_get(blob_url(two, image))
     expect_equal((answer.status, answer.headers["x-waggle-source"]), (200, "peer"), "from the first node's containerd")
     expect_equal("sha256:" + hashlib.sha256(answer.body).hexdigest(), image.biggest.digest, "its bytes")
@@ -90,7 +90,7 @@ def _(context):
     ingest(bypassed, [image.manifest, image.biggest])
     expect(f"did not serve 1 of {len(image.blobs)} blobs" in (said := run(bypassed, "explain", name).stdout), said)
     ingest(bypassed, [blob for blob in image.blobs if blob is not image.biggest])
-    wait_for(lambda: all((served.api(f"blobs/{blob.digest}") or {}).get("holders") for blob in image.blobs), 20, "the holder")
+    wait_for(lambda: all(served.holders(blob.digest) for blob in image.blobs), 20, "the holder")
     http_pull(served.mirror, image)
     for blob in image.blobs:
         wait_for(lambda blob=blob: stores(served, blob.digest) == ["waggle"], 20, "waggle has stored it")
@@ -120,7 +120,7 @@ def three_holders(context, registry, image, store):
     for holder in holders:
         http_pull(holder.mirror, image)
     for digest in image.digests:
-        wait_for(lambda digest=digest: len((node.api(f"blobs/{digest}") or {}).get("holders", [])) == 3, 20,
+        wait_for(lambda digest=digest: len(node.holders(digest)) == 3, 20,
                  f"three nodes hold {digest}")
     return holders, node
 

@@ -143,7 +143,7 @@ def _(context):
     one, two = context.cluster(registry, 2).nodes
     for name, damage in DAMAGES.items():
         blob = Blob(registry).store(one)
-        wait_for(lambda blob=blob: (two.api(f"blobs/{blob.digest}") or {}).get("holders"), 10, "the holder is known")
+        wait_for(lambda blob=blob: two.holders(blob.digest), 10, "the holder is known")
         sent = registry.blob_bytes()
         damage(blob.sidecar(one))
         os.chmod(blob.path(one), 0o444)  # a new ctime: its chunks are checked again
@@ -160,7 +160,7 @@ def _(context):
     for name, size in (("emptied", 2 * MIB), ("halved", 3000), ("replaced", 2 * MIB), ("overwritten", 3000),
                        ("deleted", 2 * MIB)):
         blob = Blob(registry, size).store(one)
-        wait_for(lambda blob=blob: (two.api(f"blobs/{blob.digest}") or {}).get("holders"), 10, "the holder is known")
+        wait_for(lambda blob=blob: two.holders(blob.digest), 10, "the holder is known")
         DAMAGES[name](blob.path(one))
         blob.store(two, name)
         expect_equal(stores(one, blob), [], f"{name}: stores of the first node")
@@ -239,6 +239,6 @@ def _(context):
     for reader in (one, two):
         blob = Blob(registry)
         commit(blob, os.urandom(len(blob.content)))
-        wait_for(lambda blob=blob: (two.api(f"blobs/{blob.digest}") or {}).get("holders"), 10, "the holder is known")
+        wait_for(lambda blob=blob: two.holders(blob.digest), 10, "the holder is known")
         blob.read(reader, f"{reader.name}: wrong from the beginning")
         expect("containerd" not in stores(one, blob), "the file is withdrawn")

@@ -94,7 +94,7 @@ def warm_model(context, count):
     for each in cluster.nodes:
         run(each, "warm", MODEL)
     weights = "sha256:" + repo.files()["weights/0.bin"].sha256
-    wait_for(lambda: len(node.api(f"blobs/{weights}")["holders"]) == count, 30, "the node knows all holders")
+    wait_for(lambda: len(node.holders(weights)) == count, 30, "the node knows all holders")
     return hub, repo, node, disks
 
 

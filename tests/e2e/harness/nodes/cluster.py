@@ -126,6 +126,10 @@ class Node:
             raise AssertionError(f"{self.name} /api/v1/{path}: {answer.status} {answer.body[:200]!r}")
         return json.loads(answer.body)
 
+    def holders(self, digest):
+        """The names of the members that have the blob, as far as this node knows."""
+        return (self.api(f"blobs/{digest}") or {}).get("holders", [])
+
     def have_bytes(self, digest):
         blob = self.api(f"blobs/{digest}")
         return blob["have_bytes"] if blob else 0
