@@ -15,6 +15,7 @@
 #include "objects/stores/store_write.hpp"
 #include "objects/stores/upload_sources_driver.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <variant>
@@ -208,10 +209,13 @@ class ForwardedCall {
   /// A write may take effect with the head or with the end of the body, so it is reported twice.
   asio::awaitable<void> relay_stream(HttpResponseHead response) {
     const unsigned status = response.status;
+    // Hundreds of small objects may be on their way at once, so none gets more room than it needs.
+    const std::uint64_t piece_bytes = std::clamp<std::uint64_t>(
+        response.content_length.value_or(forwarded_piece_bytes), 1, forwarded_piece_bytes);
     co_await report_write(status);
     call_.begin(std::move(response), content::Source::upstream);
     if (call_.exchange->request().is_head()) co_return;
-    Bytes piece(forwarded_piece_bytes);
+    Bytes piece(piece_bytes);
     while (!call_.is_cut) {
       const auto count = co_await sent_->read_batch(piece, piece.size());
       if (!count) cut();
