@@ -9,7 +9,7 @@ from harness.clients.basic import Skopeo, http_get
 from harness.clients.connections import Crowd, Read, limit_descriptors, need_descriptors
 from harness.origins.image import MIB
 from harness.runner.cases import Skip, alone, case, expect, expect_equal
-from harness.runner.needs import IS_SANITIZED
+from harness.runner.needs import IS_SANITIZED, needs_lean_sanitizer
 from harness.runner.process import wait_for
 from harness.servers.objects import BACKED, LOCAL, Store, create_local_bucket, idle_nodes, peak_memory_bytes, s3, start_nodes
 
@@ -126,6 +126,7 @@ def _(context):
 @case("idle S3 connections keep no buffers of large requests and responses, with or without TLS")
 def _(context):
     need_descriptors(8000)
+    needs_lean_sanitizer()
     for tls in (False, True):
         node = start_nodes(context, 1, config={"objects": {"replicas": 1}}, tls=tls).nodes[0]
         read = Read(create_local_bucket([node]), "key", os.urandom(200_000))

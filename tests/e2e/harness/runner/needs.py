@@ -32,6 +32,14 @@ def needs_no_leak_check():
     os.environ["LSAN_OPTIONS"] = "detect_leaks=0"
 
 
+def needs_lean_sanitizer():
+    """For the programs that this case starts, when it measures how their memory grows. AddressSanitizer otherwise keeps
+    freed pages, and fills 5 MiB of spare stacks during the first requests."""
+    if IS_SANITIZED:
+        options = "allocator_release_to_os_interval_ms=100:detect_stack_use_after_return=0"
+        os.environ["ASAN_OPTIONS"] = f"{os.environ.get('ASAN_OPTIONS', '')}:{options}"
+
+
 def needs_preload():
     if IS_SANITIZED:
         raise Skip("no library can be preloaded before the sanitizer's runtime")
