@@ -103,6 +103,8 @@ void ObjectVersions::enter(const VersionTable::FlightId& id,
   spawn(executor_, run(flight));
 }
 
+void ObjectVersions::expire_all() { table_.expire(steady_now()); }
+
 void ObjectVersions::withdraw(const ObjectSource& source) {
   const content::Confirmation written{source.name()};
   if (freshness_.has_older_members())

@@ -27,8 +27,8 @@ class ObjectVersions {
 
   boost::asio::awaitable<Resolution> resolve(std::shared_ptr<const ObjectSource> source,
                                              ReadIntent intent);
-  /// No version in memory is valid any more; records stay.
-  void expire_all() { table_.clear(); }
+  /// No version in memory and no shared answer is valid any more; records stay.
+  void expire_all();
   /// As VersionTable::refute().
   void refute(const SourcedVersion& object) {
     table_.refute(object.source->name(), object.known->tag);

@@ -260,9 +260,11 @@ VersionTable::Effects VersionTable::handle_shared(
   auto resolution = Resolution::from_shared(answer->value, last_version(id));
   if (!resolution) return {};
   // The answer does not tell its age, only how long it is valid.
-  const Duration age =
-      validity_of(flight.query.policy, *resolution).value_or(shared_version_valid_max) -
-      answer->valid_for;
+  const Duration validity =
+      validity_of(flight.query.policy, *resolution).value_or(shared_version_valid_max);
+  const Duration shared_for = std::min(validity, shared_version_valid_max) - answer->valid_for;
+  if (now - shared_for < expired_at_) return {};
+  const Duration age = validity - answer->valid_for;
   const content::Evidence evidence{now - std::max(age, Duration::zero()), *flight.asked};
   return accept(now, flight, {*std::move(resolution), evidence});
 }
@@ -398,6 +400,11 @@ void VersionTable::mark_unshareable(TimePoint now, const Digest& name) {
 void VersionTable::clear() {
   entries_.clear();
   by_age_.clear();
+}
+
+void VersionTable::expire(TimePoint now) {
+  clear();
+  expired_at_ = now;
 }
 
 VersionTable::Entry& VersionTable::entry_of(const Digest& name) {

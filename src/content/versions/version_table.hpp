@@ -103,6 +103,8 @@ class VersionTable {
   void mark_unshareable(TimePoint now, const Digest& name);
   /// Forgets the answers in memory.
   void clear();
+  /// As clear(). The answers that other nodes have shared until now are not taken either.
+  void expire(TimePoint now);
 
  private:
   struct Answer {
@@ -165,6 +167,7 @@ class VersionTable {
   std::uint64_t flight_count_ = 0;
   std::optional<TimePoint> listed_at_;  ///< of the latest listing through this node
   std::map<std::string, Hang> hangs_;   ///< by server
+  TimePoint expired_at_ = TimePoint::min();
 };
 
 }  // namespace waggle::mirror

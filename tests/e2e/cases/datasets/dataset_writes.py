@@ -1,5 +1,6 @@
 """What nodes serve after a write or a removal, although others still have the old record."""
 
+import itertools
 import os
 
 from harness.clients.s3_client import byte_range, path_of
@@ -75,3 +76,20 @@ def _(context):
         # The deadline is far below revalidate.
         wait_for(lambda key=key, new=new: reader.head(BACKED, key).headers["content-length"] == str(len(new)), 20, "the new size")
         expect(reader.read(BACKED, key) == new, f"{key} has other content")
+
+
+@case("rm --all ends an overwritten version, although its bytes stay for another key or a pin")
+def _(context):
+    store, stale = Store(context.scratch), []
+    nodes = cluster_with(context, store, 2, "never").nodes
+    for number, (size, is_pinned) in enumerate(itertools.product((10, 100_000, 3_000_000), (False, True))):
+        top, old = f"s3://{BACKED}/{number}/", os.urandom(size)
+        for folder in "ab":
+            store.put(f"{number}/{folder}/file", old)
+        for arguments in ([["--pin", top]] if is_pinned else [[top + "a/"], [top + "b/"]]):
+            run(nodes[0], "warm", "--all", *arguments)
+        new = store.put(f"{number}/a/file", os.urandom(size))
+        for name in ("a/", "a/file"):  # the second must not bring the old version back
+            run(nodes[0], "rm", "--all", top + name)
+            stale += [(size, is_pinned, name, node.name) for node in nodes if s3(node).read(BACKED, f"{number}/a/file") != new]
+    expect_equal(stale, [], "reads of the old version")

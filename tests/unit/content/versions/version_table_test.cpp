@@ -78,6 +78,26 @@ TEST_SUITE("content/version_table") {
     CHECK_FALSE(table.find(now, query));
   }
 
+  TEST_CASE_FIXTURE(VersionRig, "an expiry ends earlier shared answers, and no later ones") {
+    SUBCASE("with revalidate") {}
+    SUBCASE("without") { query.policy.revalidate.reset(); }
+    const auto value = answer(ask()).to_shared().value_or(content::NamedBlob());
+    table.expire(now);
+    now += 10s;
+    const auto step_after_answer = [&](Duration shared_for) {
+      const auto id = table.join(now, query);
+      REQUIRE(table.next(now, id) == VersionTable::Step::ask_cluster);
+      static_cast<void>(
+          table.handle_shared(now, id, content::SharedAnswer{value, 1min - shared_for}));
+      const auto step = table.next(now, id);
+      if (step == VersionTable::Step::ask_server) answer(id);
+      table.clear();
+      return step;
+    };
+    CHECK(step_after_answer(11s) == VersionTable::Step::ask_server);
+    CHECK(step_after_answer(9s) == VersionTable::Step::land);
+  }
+
   TEST_CASE_FIXTURE(VersionRig, "zones that were passed over are searched when the store fails") {
     query.has_record = true;
     query.policy.stale_if_error = {};
