@@ -337,6 +337,8 @@ void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeade
   if (!header.relayed)
     return core_.distributor().exchange().block_sent(core_.now(), session, header.length);
   core_.input([&](TimePoint at, transfer::Exchange& exchange) {
+    if (exchange.suspects_uplink() && tcp_ && !tcp_->is_link_busy(session))
+      exchange.uplink_was_idle();
     exchange.piece_sent(at, session, header.length);
   });
 }

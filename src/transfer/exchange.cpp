@@ -629,6 +629,10 @@ void Exchange::packets_counted(SessionId session, const PacketCounts& counts) {
   impl_->context.link.test().packets_counted(session, counts);
 }
 
+bool Exchange::suspects_uplink() const { return impl_->context.offers.watch().is_measuring(); }
+
+void Exchange::uplink_was_idle() { impl_->context.offers.watch().link_was_idle(); }
+
 void Exchange::piece_sent(TimePoint now, SessionId session, std::uint32_t length) {
   ExchangeContext& context = impl_->context;
   if (context.sessions.find(session) == nullptr) return;

@@ -466,6 +466,10 @@ class Exchange {
   void block_sent(TimePoint now, SessionId session, std::uint32_t length = 0);
   /// Due before a frame with link_test_tag, if the driver knows the counts.
   void packets_counted(SessionId session, const PacketCounts& counts);
+  /// True while pieces leave late. Before piece_sent(), the driver then looks whether the session's
+  /// bytes wait for the network, and calls uplink_was_idle() if they do not.
+  [[nodiscard]] bool suspects_uplink() const;
+  void uplink_was_idle();
   /// A piece has left for the socket, or was dropped.
   void piece_sent(TimePoint now, SessionId session, std::uint32_t length);
   /// True if the response should not be read at present: it is a paused prefetch, or a lead that is

@@ -37,6 +37,15 @@ void add_bytes_in_host(int socket, WaitingBytes& bytes) {
   bytes.for_connection += static_cast<std::uint64_t>(unsent);
 }
 
+bool waits_for_network(int socket) {
+  WaitingBytes bytes;
+  add_bytes_in_host(socket, bytes);
+  if (bytes.for_link > 0 || bytes.for_connection == 0) return bytes.for_link > 0;
+  // TCP holds bytes back. While the peer's window has room, the path is the reason.
+  const KernelTcpInfo info = tcp_info_of(socket);
+  return (std::uint64_t{info.unacked} + 1) * info.snd_mss <= info.snd_wnd;
+}
+
 /// The socket's totals.
 SendSample send_counters(int socket) {
   const KernelTcpInfo info = tcp_info_of(socket);
@@ -246,6 +255,13 @@ WaitingBytes SessionHandle::waiting_bytes() const {
     if (const auto socket = connection.socket.lock()) add_bytes_in_host(socket->get(), bytes);
   }
   return bytes;
+}
+
+bool SessionHandle::is_link_busy() const {
+  return std::ranges::any_of(connections_, [](const Connection& connection) {
+    const auto socket = connection.socket.lock();
+    return socket && waits_for_network(socket->get());
+  });
 }
 
 void SessionHandle::reset_on_close() {

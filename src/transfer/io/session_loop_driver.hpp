@@ -144,6 +144,8 @@ class SessionHandle {
   [[nodiscard]] std::size_t queued_bytes() const { return sending_->bytes(); }
   /// Those, and what the kernel has not yet put on the wire.
   [[nodiscard]] WaitingBytes waiting_bytes() const;
+  /// True if the kernel holds bytes that wait for the network, and not for the peer to read.
+  [[nodiscard]] bool is_link_busy() const;
 
  private:
   struct Connection {

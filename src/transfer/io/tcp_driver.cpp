@@ -947,6 +947,11 @@ PacketCounts TcpDriver::packet_counts(SessionId id) const {
   return session != nullptr ? session->packet_counts() : PacketCounts();
 }
 
+bool TcpDriver::is_link_busy(SessionId id) const {
+  const auto* session = core_->find(id);
+  return session != nullptr && session->is_link_busy();
+}
+
 SendSample TcpDriver::sent_to(const NodeId& peer) const {
   const auto session = core_->session_with(peer);
   return session ? session->sent() : SendSample();

@@ -174,6 +174,8 @@ class TcpDriver {
   /// The sum of what was measured while payload went to the peer on the present session.
   [[nodiscard]] SendSample sent_to(const NodeId& peer) const;
   [[nodiscard]] PacketCounts packet_counts(SessionId id) const;
+  /// True if bytes of the session wait in the kernel for the network.
+  [[nodiscard]] bool is_link_busy(SessionId id) const;
   /// The other end of the session with the peer, if there is one.
   [[nodiscard]] std::optional<Endpoint> remote_of(const NodeId& peer) const;
   [[nodiscard]] std::size_t session_count() const;

@@ -14,6 +14,11 @@ class UplinkWatch {
  public:
   /// @param is_witness  false if the taker is known to be slow, which would explain a wait
   void piece_left(TimePoint now, const UploadWindow::Piece& piece, bool is_witness);
+  /// True if the last piece was late.
+  [[nodiscard]] bool is_measuring() const { return period_.has_value(); }
+  /// Pieces are also late while this node or its takers are short of CPU time. Only a link that has
+  /// been busy throughout can be the cause.
+  void link_was_idle() { period_.reset(); }
   /// What the uplink has carried in a time in which every piece was late, once [bytes/s].
   [[nodiscard]] std::optional<double> take_rate() { return std::exchange(rate_, std::nullopt); }
   /// True once if that time had a single taker, whose own link may be the slow one.

@@ -19,6 +19,8 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
     cluster = context.cluster(registry, nodes)
     clients = make_clients(context.scratch, cluster.nodes, client_kind)
     outcome = flash_crowd(cluster.nodes, clients, image, registry)
+    slow = [node.name for node in cluster.nodes if node.api("status")["link_slow"]]
+    expect_equal(slow, [], "nodes that take a lack of CPU time for a slow link")
     expect_copies(outcome.egress_blobs / outcome.image_bytes, f"per node: {outcome.nodes}", EGRESS_MAX)
     broken = [text for text, kept in checks(outcome, EGRESS_MAX) if not kept]
     expect(not broken, "; ".join(broken) + f"; per node: {outcome.nodes}")

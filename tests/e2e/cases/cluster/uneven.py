@@ -6,7 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.clients.basic import http_get
 from harness.mocks.mock_registry import MockRegistry
-from harness.network.lan import Lan
+from harness.network.lan import MIRROR, Lan
+from harness.network.outside import run
 from harness.nodes.cluster import Cluster, program
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
@@ -65,6 +66,41 @@ def _(context):
     for node in nodes:
         node.wait_ready()
         wait_for(lambda node=node: link_rate(node) > 0, 20, f"{node.name} reports a link_rate")
+
+
+def send_through_narrow_queue(context, is_at_switch):
+    """Three nodes state 100 Gb/s. Two read a blob from the first, behind queues of 40 Mb/s."""
+    lan, content = Lan(context.scratch), os.urandom(32 * MIB)
+    wire = lan.switch("wire")
+    hosts = [lan.host(f"n{i}", (wire, [f"10.9.0.{i}/24"])) for i in (1, 2, 3)]
+    nodes = [lan.node(host, ["10.9.0.1:7947", "10.9.0.2:7947"], {"transfer": {"link_rate": "12GB"}}).start() for host in hosts]
+    holder, *takers = nodes
+    for node in nodes:
+        wait_for(lambda node=node: len(node.members()) == 2, 20, f"{node.name} has joined")
+    digest = holder.announce(content)
+    wait_for(lambda: all(node.knows(digest, holder.name) for node in nodes), 30, "all know the holder")
+    queues = [(lan.switches, taker.host.ports[0]) for taker in takers] if is_at_switch else [(holder.host.namespace, "eth0")]
+    for namespace, device in queues:
+        run("tc", "-n", namespace, "-batch", "-", input=f"qdisc add dev {device} root tbf rate 40mbit burst 70k latency 25ms\n")
+
+    def read(node):
+        with node.host.inside():
+            answer = http_get(f"{MIRROR}/v2/team/app/blobs/{digest}", timeout=90)
+        expect(answer.body == content, f"{node.name} answered {answer.status} with {len(answer.body)} bytes")
+
+    with ThreadPoolExecutor(len(takers)) as pool:
+        list(pool.map(read, takers))
+    expect(is_slow(holder) and link_rate(holder) < 16 * MIB, f"the holder states {link_rate(holder)} bytes/s")
+
+
+@case("a node whose own network device collapses is reported slow")
+def _(context):
+    send_through_narrow_queue(context, is_at_switch=False)
+
+
+@case("a node whose paths collapse at the switch is reported slow")
+def _(context):
+    send_through_narrow_queue(context, is_at_switch=True)
 
 
 @case("the status reports transfer.link_rate")

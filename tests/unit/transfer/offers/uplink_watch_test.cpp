@@ -60,6 +60,14 @@ TEST_SUITE("transfer/uplink_watch") {
     CHECK_FALSE(watch.take_rate());
   }
 
+  TEST_CASE_FIXTURE(UplinkRig, "pieces that are late beside an idle link do not count against it") {
+    send(3, [this](std::uint32_t piece) {
+      if (piece % 20 == 0) watch.link_was_idle();
+      return 100ms;
+    });
+    CHECK_FALSE(watch.take_rate());
+  }
+
   TEST_CASE_FIXTURE(UplinkRig, "an uplink that is idle between late pieces is not measured") {
     send(3, [](std::uint32_t /*piece*/) { return 6ms; });
     CHECK_FALSE(watch.take_rate());
