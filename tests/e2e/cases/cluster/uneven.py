@@ -6,8 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.clients.basic import http_get
 from harness.mocks.mock_registry import MockRegistry
-from harness.network.lan import MIRROR, Lan
-from harness.network.outside import run
+from harness.network.lan import MIRROR, Lan, shape_device
 from harness.nodes.cluster import Cluster, program
 from harness.origins.image import MIB
 from harness.runner.cases import case, expect, expect_equal
@@ -81,7 +80,7 @@ def send_through_narrow_queue(context, is_at_switch):
     wait_for(lambda: all(node.knows(digest, holder.name) for node in nodes), 30, "all know the holder")
     queues = [(lan.switches, taker.host.ports[0]) for taker in takers] if is_at_switch else [(holder.host.namespace, "eth0")]
     for namespace, device in queues:
-        run("tc", "-n", namespace, "-batch", "-", input=f"qdisc add dev {device} root tbf rate 40mbit burst 70k latency 25ms\n")
+        shape_device(namespace, device, 40)
 
     def read(node):
         with node.host.inside():

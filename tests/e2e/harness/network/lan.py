@@ -71,6 +71,16 @@ def inside_namespace(name):
         os.close(own)
 
 
+def shape_device(namespace, device, mbit, queue_ms=25):
+    """The device sends `mbit` Mbit/s, and drops what would wait longer than `queue_ms`.
+
+    5 ms may leave at once, and the kernel's largest segment always: a tbf cuts what is larger into frames, which a
+    network card does for nothing, and then the processors are measured, not the links."""
+    burst = max(_SEGMENT_BYTES_MAX, int(mbit * 1e6 / 8 * 0.005))
+    run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "tbf", "rate", f"{mbit}mbit",
+        "burst", burst, "latency", f"{queue_ms}ms")
+
+
 class Lan:
     """Switches and hosts, gone with `scratch`."""
 
@@ -186,13 +196,9 @@ class Host:
         return self._blobs
 
     def shape(self, mbit, queue_ms=25):
-        """eth0 carries `mbit` Mbit/s each way; a tbf at each end of the cable drops what would wait longer than
-        `queue_ms`. 5 ms may leave at once, and the kernel's largest segment always: a tbf cuts what is larger into
-        frames, which a network card does for nothing, and then the processors are measured, not the links."""
-        burst = max(_SEGMENT_BYTES_MAX, int(mbit * 1e6 / 8 * 0.005))
+        """eth0 carries `mbit` Mbit/s each way."""
         for namespace, device in ((self.namespace, "eth0"), (self.lan.switches, self.ports[0])):
-            run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "tbf", "rate", f"{mbit}mbit",
-                "burst", burst, "latency", f"{queue_ms}ms")
+            shape_device(namespace, device, mbit, queue_ms)
 
     def unshape(self):
         for namespace, device in ((self.namespace, "eth0"), (self.lan.switches, self.ports[0])):
