@@ -67,20 +67,27 @@ def _(context):
         wait_for(lambda node=node: link_rate(node) > 0, 20, f"{node.name} reports a link_rate")
 
 
-def send_through_narrow_queue(context, is_at_switch):
-    """Three nodes state 100 Gb/s. Two read a blob from the first, behind queues of 40 Mb/s."""
+def send_through_narrow_queue(context, is_at_router):
+    """Three nodes state 100 Gb/s. Two read a blob from the first, through a queue of 40 Mb/s.
+
+    A router joins them, because packets in a bridge's queue still count as the sending socket's own."""
     lan, content = Lan(context.scratch), os.urandom(32 * MIB)
-    wire = lan.switch("wire")
-    hosts = [lan.host(f"n{i}", (wire, [f"10.9.0.{i}/24"])) for i in (1, 2, 3)]
-    nodes = [lan.node(host, ["10.9.0.1:7947", "10.9.0.2:7947"], {"transfer": {"link_rate": "12GB"}}).start() for host in hosts]
+    near, far = lan.switch("near"), lan.switch("far")
+    router = lan.host("router", (near, ["10.9.0.254/24"]), (far, ["10.9.1.254/24"]))
+    with router.inside(), open("/proc/sys/net/ipv4/ip_forward", "w") as file:
+        file.write("1")
+    nodes = []
+    for number, (switch, subnet) in enumerate([(near, "10.9.0"), (far, "10.9.1"), (far, "10.9.1")], 1):
+        host = lan.host(f"n{number}", (switch, [f"{subnet}.{number}/24"]))
+        host.ip("route", "add", "10.9.0.0/16", "via", f"{subnet}.254")
+        nodes.append(lan.node(host, ["10.9.0.1:7947", "10.9.1.2:7947"], {"transfer": {"link_rate": "12GB"}}).start())
     holder, *takers = nodes
     for node in nodes:
         wait_for(lambda node=node: len(node.members()) == 2, 20, f"{node.name} has joined")
     digest = holder.announce(content)
     wait_for(lambda: all(node.knows(digest, holder.name) for node in nodes), 30, "all know the holder")
-    queues = [(lan.switches, taker.host.ports[0]) for taker in takers] if is_at_switch else [(holder.host.namespace, "eth0")]
-    for namespace, device in queues:
-        shape_device(namespace, device, 40)
+    namespace, device = (router.namespace, "eth1") if is_at_router else (holder.host.namespace, "eth0")
+    shape_device(namespace, device, 40)
 
     def read(node):
         with node.host.inside():
@@ -94,12 +101,12 @@ def send_through_narrow_queue(context, is_at_switch):
 
 @case("a node whose own network device collapses is reported slow")
 def _(context):
-    send_through_narrow_queue(context, is_at_switch=False)
+    send_through_narrow_queue(context, is_at_router=False)
 
 
-@case("a node whose paths collapse at the switch is reported slow")
+@case("a node whose paths collapse at a router is reported slow")
 def _(context):
-    send_through_narrow_queue(context, is_at_switch=True)
+    send_through_narrow_queue(context, is_at_router=True)
 
 
 @case("the status reports transfer.link_rate")
