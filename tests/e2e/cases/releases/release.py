@@ -233,7 +233,7 @@ def _(context):
         at_once(pull, old + new)
         share = (registry.blob_bytes() - before) / image.blob_bytes
         print(f"  {first.name} first: the registry sent {share:.3f} times the image")
-        expect_copies(share, f"{first.name} first")
+        expect(share <= 1.1, f"{first.name} first: the registry sent {share:.3f} times the image")
     expect_no_blame(old + new)
 
 
